@@ -47,6 +47,8 @@ const table = {
   ),
 
   // Producers and consumers.
+  /** An invalid `size`, `maxWait` or rebalance hook throws. 0.7.0 ignored those names. */
+  refusesInvalidOptions: row(false, true, '0.8'),
   /** A seek is discarded once the member has joined its group without that partition. */
   seeksExpire: row(false, true, '0.8'),
   /** Records without a key change partition in light traffic too. */

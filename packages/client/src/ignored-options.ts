@@ -2,6 +2,7 @@
 // not refused, because released programs pass them.
 
 import type { Logger } from '@klamm/base/env'
+import { KafkaError } from './errors.ts'
 
 const names = {
   'new Kafka': `clientId brokers ssl sasl authenticationRetryMs connectionTimeoutMs requestTimeoutMs
@@ -60,6 +61,24 @@ export function warnOfIgnored<P extends Place, Options extends object>(
     const otherwise = ofOwner ? `pass ${ofOwner} to ${owner}` : `it has ${known.join(', ')}`
     const advice = here ? `use ${here}` : otherwise
     log.warn(`${option} is not an option of ${place}, and is ignored; ${advice}`, { option })
+  }
+}
+
+/**
+ * For an option whose name an earlier release ignored, so that working programs may pass anything.
+ * Unless `isStrict`, an invalid value causes a warning, and the result is undefined.
+ */
+export function ignoreIfInvalid<T>(
+  log: Logger,
+  isStrict: boolean,
+  resolve: () => T,
+): T | undefined {
+  try {
+    return resolve()
+  } catch (error) {
+    if (isStrict || !KafkaError.is(error)) throw error
+    log.warn(`an invalid option is ignored: ${error.message}`)
+    return undefined
   }
 }
 

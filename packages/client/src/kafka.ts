@@ -1,6 +1,7 @@
 // The entry point: one `Kafka` per cluster, which creates producers, consumers and admin clients.
 
 import type { Buffer } from 'node:buffer'
+import { defaultsReleases } from '@klamm/base/defaults'
 import { Admin } from './admin/admin.ts'
 import type { AdminCallOptions } from './admin/retry-loop.ts'
 import { type ClientOwner, ownedClient, requireOpenOwner } from './client-owner.ts'
@@ -8,7 +9,8 @@ import { Consumer, closeWithoutCaller } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-options.ts'
 import { type ClientCore, openCore } from './core.ts'
 import { loggerOf } from './default-env.ts'
-import { warnOfIgnored } from './ignored-options.ts'
+import { ignoreIfInvalid, warnOfIgnored } from './ignored-options.ts'
+import { checkOneOf } from './option-checks.ts'
 import { type KafkaOptions, resolveOptions } from './options.ts'
 import { Pipeline, type PipelineOptions, pipelineOptionsOf } from './pipeline/pipeline.ts'
 import type { RawData } from './producer/messages.ts'
@@ -50,6 +52,7 @@ export class Kafka {
     resolveOptions(options)
     const log = loggerOf(options)
     warnOfIgnored(log, 'new Kafka', options)
+    ignoreIfInvalid(log, false, () => checkOneOf('defaults', options.defaults, defaultsReleases))
     warnOfIgnored(log, 'retry', options.retry)
     this.#options = options
     this.#owner = owner

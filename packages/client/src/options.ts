@@ -13,7 +13,7 @@ import type { ClientEnv } from './env.ts'
 import { invalid } from './errors.ts'
 import { defaultRetry } from './network/retry.ts'
 import { checkSasl, type SaslOptions } from './network/sasl-options.ts'
-import { checkNumber, checkOneOf, positiveMs } from './option-checks.ts'
+import { checkNumber, positiveMs } from './option-checks.ts'
 
 /** Options of the `Kafka` constructor, which all of its clients share. */
 export interface KafkaOptions {
@@ -96,7 +96,6 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
     throw invalid(`clientId must be a string, got ${typeof clientId}`)
   if (options.sasl !== undefined) checkSasl(options.sasl)
   checkNumber('authenticationRetryMs', authenticationRetryMs, Infinity, ' of ms')
-  checkOneOf('defaults', options.defaults, defaultsReleases)
   const initialMs = positiveMs('retry.initialMs', retry.initialMs, defaultRetry.initialMs)
   const maxMs = positiveMs('retry.maxMs', retry.maxMs, Math.max(initialMs, defaultRetry.maxMs))
   if (maxMs < initialMs)
@@ -111,7 +110,7 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
     requestTimeoutMs: Math.min(requestTimeoutMs, maxRequestTimeoutMs),
     retry: { initialMs, maxMs },
     metadataMaxAgeMs: positiveMs('metadataMaxAgeMs', options.metadataMaxAgeMs, 300_000),
-    defaults: defaultSettings(options.defaults),
+    defaults: defaultSettings(defaultsReleases.find(release => release === options.defaults)),
     signal: options.signal,
   }
 }

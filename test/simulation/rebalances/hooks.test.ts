@@ -38,6 +38,21 @@ describe.each(['classic', 'consumer'] as const)('with the %s protocol', groupPro
       expect(await committed()).toEqual({ 0: 2, 1: 1 })
     }))
 
+  test('a seek for a peer’s partition is discarded even if the peer leaves immediately', () =>
+    scene(2, async ({ kafka, send, sleep }) => {
+      await Promise.all([send(0, 5), send(1, 5)])
+      const [first, handler] = [kafka.consumer(options), vi.fn()]
+      void first.run({ eachMessage })
+      await first.caughtUp()
+      const second = kafka.consumer({ ...options, onPartitionsAssigned: () => sleep(10_000) })
+      void second.run({ eachMessage: handler })
+      while (second.assignment().length === 0) await sleep(100)
+      second.seek({ ...first.assignment()[0]!, offset: 0 })
+      await first.close()
+      await sleep(25_000)
+      expect([second.assignment().length, handler.mock.calls.length]).toEqual([2, 0])
+    }))
+
   test.each(failures)('a revocation that %s loses all partitions', (_, onPartitionsRevoked, text) =>
     scene(2, async ({ kafka, send, committed }) => {
       await Promise.all([send(0, 3), send(1, 3)])
@@ -144,10 +159,37 @@ test.each([
   }),
 )
 
-test('invalid options are refused', () =>
-  scene(1, async ({ kafka, world }) => {
+test('a fatal error in a partial batch does not make close wait for the other batches', () =>
+  scene(2, async ({ kafka, world, send, sleep }) => {
+    await Promise.all([send(0, 1), send(1, 1)])
+    const consumer = kafka.consumer({ ...base, attempts: 1, onPartitionsRevoked() {} })
+    const eachBatch = () => Promise.reject(new Error('boom'))
+    const failure = consumer.run({ size: 9, maxWait: 1e6, concurrency: 1, eachBatch }).catch(String)
+    await sleep(8_000)
+    const startMs = world.clock.monotonicMs()
+    await consumer.close()
+    expect(world.clock.monotonicMs() - startMs).toBeLessThan(2_000)
+    expect(await failure).toMatch('boom')
+  }))
+
+test('invalid options whose names 0.7.0 ignored cause only warnings', () =>
+  scene(1, async ({ world, send }) => {
+    using warn = vi.spyOn(SimLogger.prototype, 'warn')
+    await send(0, 3)
+    const kafka = world.client({ defaults: { retries: 3 } as never })
+    const consumer = kafka.consumer({ ...base, onPartitionsLost: null as never })
+    const batches = consumer.batches({ size: 0 })
+    expect((await batches.next()).value?.messages).toHaveLength(3)
+    await batches.return?.()
+    await consumer.run({ maxWait: 5, eachBatch: () => void consumer.close() })
+    const ignored = warn.mock.calls.flatMap(([text]) => /is ignored: (\w+)/.exec(text)?.[1] ?? [])
+    expect(ignored).toEqual(['defaults', 'onPartitionsLost', 'size', 'size'])
+  }))
+
+test('with defaults 0.8, invalid options are refused', () =>
+  scene(1, async ({ world }) => {
+    const kafka = world.client({ defaults: '0.8' })
     expect(() => kafka.consumer({ ...base, onPartitionsLost: 1 as never })).toThrow('a function')
-    expect(() => world.client({ defaults: '0.9' as never })).toThrow('defaults must')
     expect(() => kafka.consumer(base).batches({ size: 0 })).toThrow('size must')
     expect(() => kafka.consumer(base).batches({ maxWait: 5 })).toThrow('together with maxWait')
     expect(() => kafka.consumer(base).batches({ size: 1, maxWait: 'soon' })).toThrow('maxWait must')

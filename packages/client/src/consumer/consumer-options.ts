@@ -167,6 +167,7 @@ export interface ResolvedConsumerOptions<K, V> {
 export function resolveConsumerOptions<K, V>(
   options: ConsumerOptions<K, V>,
   defaults = defaultSettings(undefined),
+  checkHook = (validate: () => void): void => validate(),
 ): ResolvedConsumerOptions<K, V> {
   const { groupId, partitions, topics = [], fromBeginning = false } = options
   if (groupId === undefined && partitions === undefined) {
@@ -209,7 +210,7 @@ export function resolveConsumerOptions<K, V>(
     key: options.key,
     value: options.value,
     ...resolveFailures(options),
-    hooks: resolveHooks(options),
+    hooks: resolveHooks(options, checkHook),
     allowQueueTopics: options.allowQueueTopics === true,
     maxRestarts: options.restart?.maxRestarts ?? 5,
     restartWindowMs: options.restart?.windowMs ?? 60_000,

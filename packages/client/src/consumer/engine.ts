@@ -225,8 +225,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     if (owned === undefined) {
       const known = this.assignment.lastSeen(target) ?? this.core.metadata.cached(topic)
       const topicId = isOffset ? known?.topicId : undefined
-      this.#overrides.seeks.set(`${topic}-${partition}`, { ...target, topicId })
-      this.#unassignedSeeks.check()
+      this.#unassignedSeeks.add({ ...target, topicId })
       return
     }
     this.#overrides.seeks.delete(owned.key)

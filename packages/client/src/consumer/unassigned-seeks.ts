@@ -3,6 +3,7 @@
 
 import { KafkaError } from '../errors.ts'
 import type { Engine } from './engine.ts'
+import type { TopicPartition } from './group/assignors/partitions.ts'
 import type { PendingSeek } from './partition-overrides.ts'
 
 export class UnassignedSeeks<K, V> {
@@ -13,6 +14,17 @@ export class UnassignedSeeks<K, V> {
   constructor(engine: Engine<K, V>, seeks: Map<string, PendingSeek>) {
     this.#engine = engine
     this.#seeks = seeks
+  }
+
+  add(seek: TopicPartition & PendingSeek): void {
+    const { group, owned } = this.#engine
+    const key = `${seek.topic}-${seek.partition}`
+    this.#seeks.set(key, seek)
+    // If the member has its share of the topic, decide now. `check` waits for hooks and for the
+    // coordinator, and a rebalance could bring the partition meanwhile.
+    const hasShare = (): boolean => [...owned.values()].some(({ topic }) => topic === seek.topic)
+    if (this.#expires && group !== undefined && hasShare()) this.#report([key])
+    else this.check()
   }
 
   /** Once the member has its assignment, warns of the seeks that remain, or discards them. */
@@ -29,15 +41,19 @@ export class UnassignedSeeks<K, V> {
         throw error
       }
       this.#isWaiting = false
-      this.#report()
+      this.#report([...this.#seeks.keys()].filter(key => !engine.owned.has(key)))
     })
   }
 
-  #report(): void {
-    const { core, options, owned } = this.#engine
-    const partitions = [...this.#seeks.keys()].filter(key => !owned.has(key))
+  get #expires(): boolean {
+    const { core, options } = this.#engine
+    return core.options.defaults.seeksExpire || options.hooks !== undefined
+  }
+
+  #report(partitions: readonly string[]): void {
+    const { core, options } = this.#engine
     if (partitions.length === 0) return
-    const expires = core.options.defaults.seeksExpire || options.hooks !== undefined
+    const expires = this.#expires
     if (expires) for (const key of partitions) this.#seeks.delete(key)
     const outcome = expires
       ? 'is discarded: seek in onPartitionsAssigned instead'
