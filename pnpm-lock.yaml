@@ -739,6 +739,9 @@ importers:
       '@klamm/node':
         specifier: workspace:^
         version: link:../node
+      '@klamm/protocol':
+        specifier: workspace:^
+        version: link:../protocol
       '@klamm/sim':
         specifier: workspace:^
         version: link:../sim

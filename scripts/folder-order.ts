@@ -31,7 +31,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
     cluster.ts snapshots.ts start-cluster.ts`,
   'provision/src': `plan stored-configs.ts spec.ts state-file.ts state.ts handover supervisor
     control.ts supervisor-main.ts`,
-  'testing/src': 'simulation check-handler check-deploy test-cluster',
+  'testing/src': 'simulation check-handler check-deploy test-cluster find-bugs',
   'console/src': 'api server',
   'console/ui': 'lib components screens app.tsx main.tsx',
   'msk/src': 'model home run api server start-msk.ts',

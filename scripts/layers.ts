@@ -28,7 +28,7 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
   node: ['base', 'protocol', 'raft', 'broker', 'inspect'],
   cluster: ['base', 'protocol', 'broker', 'client', 'node'],
   provision: ['base', 'protocol', 'broker', 'client', 'node', 'cluster'],
-  testing: ['base', 'broker', 'client', 'http', 'node', 'cluster', 'sim'],
+  testing: ['base', 'protocol', 'broker', 'client', 'http', 'node', 'cluster', 'sim'],
   console: ['base', 'protocol', 'client', 'inspect', 'http', 'cluster'],
   msk: ['base', 'node', 'provision'],
   cli: [
@@ -203,6 +203,7 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/testing/src/test-cluster/token-issuer.ts'],
     why: 'the signing key of OAuth tokens, and the file from which brokers read it',
   },
+  { files: ['packages/testing/src/find-bugs/*'], why: "a service's real processes and sockets" },
   { files: ['packages/testing/src/check-deploy/sample-file.ts'], why: 'sample files' },
   { files: ['packages/http/src/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
   {

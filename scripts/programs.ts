@@ -31,6 +31,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     'cold-reads': ['bench/src/cold-reads/main.ts', 'requests beside reads of uncached records'],
     messages: ['test/simulation/costs/main.ts', 'the frames, flushes and timers of a service'],
     simulate: ['test/simulation/aim/main.ts', 'the seeds and seconds until simulate finds a bug'],
+    'find-bugs': ['test/integration/find-bugs/main.ts', 'findBugs on twelve bugs and their twins'],
     steps: ['bench/src/steps/main.ts', 'what a durable step costs in each mode, against 0.4.0'],
     output: ['bench/src/output.ts', 'a thousand jobs that stream tokens to their readers'],
     define: ['bench/src/define.ts', 'the CPU time of addBulk on a definition and on a plain queue'],

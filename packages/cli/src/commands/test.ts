@@ -6,6 +6,7 @@ import { parseNameValue, positive } from '../arguments.ts'
 import { ChildCommand } from '../child-command.ts'
 import { parseConfigFile } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
+import { isSearch, searchFlags, searchService } from './test-search.ts'
 
 interface TestOptions
   extends Pick<TestClusterSpec, 'zones' | 'brokersPerZone' | 'mode' | 'config' | 'logLevel'> {
@@ -16,10 +17,11 @@ interface TestOptions
 }
 
 export function testCommand(): Command {
-  return new Command('test')
+  const command = new Command('test')
     .description(
       'run a command against a new cluster in memory, with KAFKA_BROKERS, KLAMM_CONTROL_URL and ' +
-        'KLAMM_CONTROL_TOKEN set, and exit with its exit code',
+        'KLAMM_CONTROL_TOKEN set, and exit with its exit code; with --act and --check, find the bugs ' +
+        'of the service that it starts',
     )
     .usage('[options] -- <command...>')
     .argument('<command...>', 'the program and its arguments; no shell reads them')
@@ -43,7 +45,8 @@ export function testCommand(): Command {
         .choices(['debug', 'info', 'warn', 'error', 'silent'])
         .default('error'),
     )
-    .action(test)
+  for (const flag of searchFlags()) command.addOption(flag)
+  return command.action(test)
 }
 
 function parseTopic(text: string, before: SeededTopics = {}): SeededTopics {
@@ -56,13 +59,14 @@ function parseTopic(text: string, before: SeededTopics = {}): SeededTopics {
 async function test(words: readonly string[], options: TestOptions, command: Command) {
   checkCommandLine(words, command)
   const { topic = {}, seed, ...spec } = options
-  using child = new ChildCommand()
   const seeded = seed === undefined ? {} : await readSeed(seed)
   const twice = Object.keys(topic).find(name => Object.hasOwn(seeded, name))
   if (twice !== undefined) throw new InvalidArgumentError(`--topic ${twice} is also in ${seed}`)
+  const topics = { ...seeded, ...topic }
+  if (isSearch(command)) return await searchService(words, { ...spec, topics })
+  using child = new ChildCommand()
   // Imported on demand: `klamm --help` loads the module of every command.
   const { startTestCluster } = await import('@klamm/testing')
-  const topics = { ...seeded, ...topic }
   await using cluster = await startTestCluster({ ...spec, topics, control: true })
   const code = await child.run(words, { ...process.env, ...cluster.control.env })
   if (code !== 0) throw new Exit(code)

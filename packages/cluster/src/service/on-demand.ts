@@ -21,6 +21,8 @@ async function start(isUnused: boolean): Promise<ServiceBroker> {
   const parent = parentChannelName()
   if (parent !== undefined)
     return await (await import('./threads/parent-broker.ts')).parentBroker(parent)
+  const servers = process.env.KLAMM_TEST_BROKERS
+  if (servers) return await (await import('./tested-broker.ts')).testedBroker(servers)
   const { readEnvironment } = await import('@klamm/node/settings/broker-environment')
   const { values } = readEnvironment(process.env)
   if (placing.some(name => name in values))

@@ -1,0 +1,142 @@
+// One instance of the service: its relays, and a process that is restarted whenever it ends.
+
+import { nodeClock } from '@klamm/base/node'
+import type { TestCluster } from '../test-cluster/test-cluster.ts'
+import { dependencyProtocol } from './dependency-protocols.ts'
+import { Holdings } from './holdings.ts'
+import { kafkaProtocol } from './kafka-protocol.ts'
+import { type ProcessGroup, startGroup } from './process-group.ts'
+import { type Protocol, startRelay } from './relay.ts'
+import type { Run } from './run.ts'
+import type { Settings } from './settings.ts'
+import type { Work } from './work.ts'
+
+export interface Surroundings {
+  readonly settings: Settings
+  readonly cluster: TestCluster
+  readonly work: Work
+  /** The current one. */
+  readonly run: Run
+}
+
+/** Lets the brokers notice the closed connections, and slows a crash loop. */
+const restartDelayMs = 50
+const maxReadyLength = 4_096
+
+/** The variables by which a process finds the cluster. */
+export function clusterVariables(
+  cluster: TestCluster,
+  servers = cluster.bootstrapServers,
+): Record<string, string> {
+  const [brokers, [registry]] = [servers.join(), cluster.schemaRegistryUrls]
+  return {
+    KAFKA_BROKERS: brokers,
+    KAFKA_BOOTSTRAP_SERVERS: brokers,
+    KLAMM_BROKERS: brokers,
+    KLAMM_TEST_BROKERS: brokers,
+    ...(registry && { SCHEMA_REGISTRY_URL: registry, KLAMM_SCHEMA_REGISTRY: registry }),
+  }
+}
+
+export class Instance implements AsyncDisposable {
+  readonly name: string
+  /** `Kafka` and the dependencies, once it has connected to them. */
+  readonly targets = new Set<string>()
+  /** Those of the current process. */
+  holdings = new Holdings()
+  hasPrintedReady = false
+  readonly #number: number
+  readonly #around: Surroundings
+  readonly #relays = new DisposableStack()
+  #process: ProcessGroup | undefined
+  #supervising: Promise<void> | undefined
+  #isKilled = false
+
+  constructor(number: number, around: Surroundings) {
+    this.name = around.settings.instances === 1 ? 'the service' : `instance ${number}`
+    this.#number = number
+    this.#around = around
+  }
+
+  async start(): Promise<void> {
+    const { settings, cluster, work } = this.#around
+    const env: NodeJS.ProcessEnv = { PYTHONUNBUFFERED: '1', ...process.env, ...settings.env }
+    for (const { variable, host, port, through } of settings.dependencies)
+      env[variable] = through(await this.#relay(variable, host, port, dependencyProtocol))
+    const ports = new Map<number, number>()
+    const onWork = (what: string): void => this.#around.run.gotWork(this, what)
+    const onEvent = (what: string): void => this.#around.run.note(`${this.name} ${what}`)
+    for (const server of cluster.bootstrapServers) {
+      const port = Number(server.split(':').at(-1))
+      const protocol = (): Protocol =>
+        kafkaProtocol({ cluster, work, port, ports, onWork, onEvent, holdings: this.holdings })
+      ports.set(port, await this.#relay('Kafka', '127.0.0.1', port, protocol))
+    }
+    const servers = [...ports.values()].map(port => `127.0.0.1:${port}`)
+    Object.assign(env, clusterVariables(cluster, servers), { KLAMM_INSTANCE: `${this.#number}` })
+    this.#supervising = this.#supervise(env).catch(error =>
+      this.#around.run.exited(this, `${error}`),
+    )
+  }
+
+  async kill(): Promise<void> {
+    this.#isKilled = true
+    this.#process?.signal('SIGKILL')
+    await this.#process?.ended
+  }
+
+  async freeze(meanwhile: () => Promise<void>): Promise<void> {
+    this.#process?.signal('SIGSTOP')
+    try {
+      await this.holdings.expire(this.#around.cluster)
+      await meanwhile()
+    } finally {
+      this.#process?.signal('SIGCONT')
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#relays.dispose()
+    await this.kill()
+    await this.#supervising
+  }
+
+  async #relay(target: string, host: string, port: number, read: () => Protocol): Promise<number> {
+    const relay = await startRelay({
+      host,
+      port,
+      onConnection: () => {
+        this.targets.add(target)
+        this.holdings.stages.add('connected')
+        return read()
+      },
+      onRequest: (request, bytes) => this.#around.run.onRequest(this, target, request, bytes),
+    })
+    return this.#relays.use(relay).port
+  }
+
+  async #supervise(env: NodeJS.ProcessEnv): Promise<void> {
+    const { settings, cluster, work } = this.#around
+    const { command, cwd, ready = '' } = settings
+    while (!this.#relays.disposed) {
+      let recent = ''
+      this.#isKilled = false
+      this.#process = startGroup(command, { env, cwd }, text => {
+        this.#around.run.print(text)
+        recent = recent.slice(-maxReadyLength) + text
+        this.hasPrintedReady ||=
+          typeof ready === 'string' ? recent.includes(ready) : recent.search(ready) >= 0
+      })
+      const how = await this.#process.ended
+      const { holdings } = this
+      this.holdings = new Holdings()
+      this.hasPrintedReady = false
+      if (this.#relays.disposed) return
+      if (!this.#isKilled) this.#around.run.exited(this, how)
+      await nodeClock.sleep(restartDelayMs)
+      // The next process may choose another group id.
+      if (settings.instances === 1) work.groupIds.clear()
+      await holdings.expire(cluster)
+    }
+  }
+}

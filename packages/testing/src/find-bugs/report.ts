@@ -1,0 +1,73 @@
+// The texts of a failure and of a pass.
+
+import type { Run } from './run.ts'
+import type { FindBugsReport, FoundBug } from './types.ts'
+
+export interface Result {
+  readonly run: Run
+  /** Why `check` or `act` failed. */
+  readonly error: string | undefined
+  /** What was unfinished when the time was up. */
+  readonly left: readonly string[]
+}
+
+const maxShownEvents = 40
+const maxShownLines = 20
+const maxLineLength = 300
+
+const headlines: Readonly<Record<FoundBug['outcome'], string>> = {
+  wrong: 'the result is wrong',
+  missing: 'the result never came (check fails just as it does without act)',
+  unfinished: 'the result never came, because the service did not finish its work',
+}
+
+const indented = (lines: readonly string[]): string[] => lines.map(line => `  ${line}`)
+
+export function eventsOf(run: Run): string[] {
+  return run.events.flatMap(({ text }) => text.split('\n'))
+}
+
+export function outputSection({ output }: Run): string[] {
+  if (output.trim() === '') return []
+  const lines = output.trimEnd().split('\n').slice(-maxShownLines)
+  return ['', "the service's last output:", ...indented(lines.map(l => l.slice(0, maxLineLength)))]
+}
+
+export function runText({ run, error = 'check passed', left }: Result): string {
+  const events = eventsOf(run)
+  const shown = events.filter((text, i) => i < maxShownEvents || text.startsWith('FAULT'))
+  if (shown.length < events.length) shown.push(`(${events.length - shown.length} more events)`)
+  if (events.length === 0) shown.push('the service got no record or job, and sent no request')
+  const lines = [`act was called with the id ${run.id}`, ...shown, ...left, ...error.split('\n')]
+  return ['', ...indented(lines.filter(Boolean)), ...outputSection(run)].join('\n')
+}
+
+export function bugText({ outcome, fault, repeats, recurred }: FoundBug, result: Result): string {
+  const recurrence =
+    repeats === 0
+      ? 'It could not be repeated.'
+      : `It recurred in ${recurred} of ${repeats} repeats.`
+  return [
+    `found a bug: ${headlines[outcome]}`,
+    runText(result),
+    '',
+    `${recurrence} To repeat it, set the option only, or pass --only '${fault}'`,
+  ].join('\n')
+}
+
+export function passText({ covered, notReached, pairsLeft, warnings }: FindBugsReport): string {
+  const singles = covered.filter(name => !name.includes(' + '))
+  const byPoint = Map.groupBy(singles, name => name.slice(name.indexOf(':') + 1))
+  const pairs = covered.length - singles.length
+  return [
+    `found no bug with ${singles.length} single fault(s) and ${pairs} pair(s)`,
+    ...indented(
+      [...byPoint].map(([at, all]) => `${at}: ${all.map(n => n.split(':')[0]).join(', ')}`),
+    ),
+    ...notReached.map(name => `not reached: ${name}`),
+    ...(pairsLeft > 0
+      ? [`not tried: ${pairsLeft} pair(s); raise pairsForMs or --pairs-for-ms`]
+      : []),
+    ...warnings.map(text => `warning: ${text}`),
+  ].join('\n')
+}

@@ -1,0 +1,182 @@
+// One run: records what the service does, and injects the planned faults when their requests come.
+
+import { nodeClock } from '@klamm/base/node'
+import type { FaultKind, Plan } from './plan.ts'
+import type { Request, Verdict } from './relay.ts'
+import type { Settings } from './settings.ts'
+
+interface Sender {
+  readonly name: string
+  kill(): Promise<void>
+  freeze(meanwhile: () => Promise<void>): Promise<void>
+}
+
+export interface RunContext {
+  readonly settings: Settings
+  readonly signal: AbortSignal
+  /** The points that the service also sends while it has no work. */
+  readonly polling: ReadonlySet<string>
+  /** How long a request waits before a kill, so that code which does not await it gets ahead. */
+  readonly holdMs: number
+  /** How long the service must send nothing to count as idle. */
+  readonly quietMs: number
+  hasWorkLeft(): Promise<boolean>
+}
+
+export const pollMs = 50
+export const maxEvents = 1_000
+const maxOutputLength = 64 * 1024
+const delayMs = 3_000
+/** An event that comes more often is a loop, and no longer counts as progress. */
+const maxRounds = 20
+
+export const now = (): number => nodeClock.monotonicMs()
+
+export class Run {
+  readonly id: string
+  readonly events: { text: string }[] = []
+  /** The requests since the start, or since the latest fault. */
+  points: string[] = []
+  /** How each process ended that was not killed. */
+  readonly exits: string[] = []
+  /** The requests that are held or have no response yet. */
+  readonly open = new Set<{ readonly point: string }>()
+  /** The longest pauses before an acknowledgement and before another request, in ms. */
+  readonly pauses = { acknowledgement: 0, other: 0 }
+  /** How many faults of the plan have begun, and how many of those still last. */
+  injected = 0
+  injecting = 0
+  activeMs = now()
+  readonly #plan: Plan
+  readonly #context: RunContext
+  readonly #rounds = new Map<string, number>()
+  readonly #received = new Set<string>()
+  #output = ''
+  #acknowledgements = 0
+  #lastReceiver: Sender | undefined
+
+  constructor(id: string, plan: Plan, context: RunContext) {
+    this.id = id
+    this.#plan = plan
+    this.#context = context
+  }
+
+  get output(): string {
+    return this.#context.settings.redact(this.#output).slice(-maxOutputLength)
+  }
+
+  get idleMs(): number {
+    return now() - this.activeMs
+  }
+
+  /** Keeps more than is shown, so that no password is cut before it is hidden. */
+  print(text: string): void {
+    this.#output = (this.#output + text).slice(-2 * maxOutputLength)
+  }
+
+  note(text: string): void {
+    this.#record(text, text)
+  }
+
+  exited({ name }: Sender, how: string): void {
+    this.exits.push(how)
+    this.note(`${name} ${how}, and was restarted`)
+  }
+
+  gotWork(sender: Sender, what: string): void {
+    this.#lastReceiver = sender
+    this.#record(`${sender.name} got ${what}${this.#received.has(what) ? ' again' : ''}`, 'work')
+    if (this.#received.size < maxEvents) this.#received.add(what)
+  }
+
+  async onRequest(
+    sender: Sender,
+    target: string,
+    request: Request,
+    bytes: Buffer,
+  ): Promise<Verdict> {
+    const { settings, polling } = this.#context
+    const shown = target === 'Kafka' ? request.name : settings.redact(request.name)
+    const name = shown.replaceAll(this.id, '*')
+    const point = `${target} ${name}`
+    if (polling.has(point) && !bytes.includes(this.id)) return { action: 'pass' }
+    const pause = request.isAcknowledgement ? 'acknowledgement' : 'other'
+    this.pauses[pause] = Math.max(this.pauses[pause], this.idleMs)
+    const kind = this.#faultAt(point)
+    const event = this.#record(`${sender.name} sent ${name} to ${target}`, point)
+    const entry = { point }
+    this.open.add(entry)
+    const onEnd = (how: string): void => {
+      this.open.delete(entry)
+      this.#progress(point)
+      if (request.isAcknowledgement) this.#acknowledgements += 1
+      if (kind === 'fail') event.text += `\nFAULT: that request failed: ${how}`
+      else if (kind === 'lose') event.text += '\nFAULT: that request ran, but its response was lost'
+      else if (how !== '' && kind === undefined) event.text += `; ${how}`
+    }
+    if (kind === undefined || kind === 'fail' || kind === 'lose')
+      return { action: kind ?? 'pass', onEnd }
+    this.injecting += 1
+    try {
+      await this.#hold(kind, sender, name)
+    } finally {
+      this.injecting -= 1
+    }
+    return { action: kind === 'kill' ? 'drop' : 'pass', onEnd }
+  }
+
+  #faultAt(point: string): FaultKind | undefined {
+    if (this.points.length < maxEvents) this.points.push(point)
+    const fault = this.#plan[this.injected]
+    if (fault?.point !== point) return undefined
+    if (this.points.filter(each => each === point).length < fault.nth) return undefined
+    this.injected += 1
+    this.points = []
+    this.#rounds.clear()
+    return fault.kind
+  }
+
+  async #hold(kind: FaultKind, sender: Sender, name: string): Promise<void> {
+    const { holdMs, quietMs, signal, settings } = this.#context
+    if (kind === 'kill') {
+      const before = this.#acknowledgements
+      await this.#until(holdMs, () => this.#acknowledgements > before)
+      this.note(`FAULT: ${sender.name} was killed before its ${name} arrived, and was restarted`)
+      return await sender.kill()
+    }
+    if (kind === 'delay') {
+      this.note(`FAULT: that request was delayed for ${delayMs / 1_000} s`)
+      await nodeClock.sleep(delayMs, signal)
+      return this.note(`the delayed ${name} arrived`)
+    }
+    this.note(`FAULT: ${sender.name} froze before that arrived, and lost its sessions and locks`)
+    this.#lastReceiver = sender
+    await sender.freeze(async () => {
+      const hasMoved = async (): Promise<boolean> =>
+        this.#lastReceiver !== sender || !(await this.#context.hasWorkLeft())
+      await this.#until(settings.timeoutMs, hasMoved)
+      // The other instance may not finish, because this one can have a lock in the database.
+      await this.#until(settings.timeoutMs, () => this.idleMs > 2 * quietMs)
+    })
+    this.note(`${sender.name} continued, and its ${name} arrived`)
+  }
+
+  async #until(limitMs: number, isDone: () => boolean | Promise<boolean>): Promise<void> {
+    for (const endMs = now() + limitMs; now() < endMs && !(await isDone()); )
+      await nodeClock.sleep(pollMs, this.#context.signal)
+  }
+
+  #record(text: string, key: string): { text: string } {
+    const event = { text }
+    if (this.events.length >= maxEvents) return event
+    this.events.push(event)
+    this.#rounds.set(key, (this.#rounds.get(key) ?? 0) + 1)
+    this.#progress(key)
+    return event
+  }
+
+  #progress(key: string): void {
+    const isLoop = (this.#rounds.get(key) ?? 0) > maxRounds || this.events.length >= maxEvents
+    if (!isLoop) this.activeMs = now()
+  }
+}

@@ -1,0 +1,40 @@
+// The command for a service's file. It installs what the service needs in `.cache`.
+
+import { existsSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { execute } from '@klamm/base/fixture'
+import { installLibrdkafka } from '../interop/librdkafka.ts'
+
+const cache = join(import.meta.dirname, '../../../.cache/find-bugs')
+
+async function installed(name: string, command: (target: string) => string[]): Promise<string> {
+  const target = join(cache, name)
+  const [program = '', ...args] = command(target)
+  if (!existsSync(target)) await execute(program, args)
+  return target
+}
+
+export async function commandOf(file: string): Promise<string[]> {
+  const path = join(import.meta.dirname, 'services', file)
+  if (file.endsWith('.py')) {
+    const pip = ['python3', '-m', 'pip', 'install', 'psycopg[binary]==3.2.10', '--target']
+    const paths = [
+      (await installLibrdkafka()).PYTHONPATH,
+      await installed('py', to => [...pip, to]),
+    ]
+    return ['env', `PYTHONPATH=${paths.join(':')}`, 'python3', path]
+  }
+  if (file.endsWith('.java')) {
+    if (!process.env.KAFKA_HOME) throw new Error(`${file} needs Kafka's jars: set KAFKA_HOME`)
+    const maven = ['mvn', '-q', 'dependency:copy', '-Dartifact=org.postgresql:postgresql:42.7.7']
+    const own = await installed('java', to => [...maven, `-DoutputDirectory=${to}`])
+    const classes = `${own}:${own}/*:${process.env.KAFKA_HOME}/libs/*`
+    await execute('javac', ['-proc:none', '-cp', classes, '-d', own, path])
+    return ['java', '-XX:TieredStopAtLevel=1', '-cp', classes, basename(file, '.java')]
+  }
+  const node = [process.execPath, '--no-warnings', path]
+  if (!file.startsWith('nest-')) return node
+  const nest = ['common', 'core', 'microservices'].map(name => `@nestjs/${name}@12.6.3`)
+  const npm = ['npm', 'install', ...nest, 'kafkajs@2.2.4', '--prefix']
+  return ['env', `NEST_HOME=${await installed('nest', to => [...npm, to])}`, ...node]
+}
