@@ -7,19 +7,27 @@ import type { FindBugsOptions, TestCluster } from 'klamm/testing'
 import { commandOf } from './launch.ts'
 import type { Shop } from './shop.ts'
 
+type Step = (id: string, cluster: TestCluster, shop: Shop) => Promise<void>
+
 interface Case {
   readonly client: string
   /** Default: one record in `orders`. */
-  readonly act?: FindBugsOptions['act']
+  readonly act?: Step
   /** Default: exactly one charge. */
-  readonly check?: (id: string, cluster: TestCluster, shop: Shop) => Promise<unknown>
+  readonly check?: Step
   /** Default: `DATABASE_URL`. */
   readonly needs?: readonly (keyof Shop['urls'])[]
   readonly instances?: number
+  readonly ready?: string
 }
 
 function order(id: string, cluster: TestCluster): Promise<void> {
   return cluster.seed({ orders: { messages: [id] } })
+}
+
+async function postOrder(id: string, _: TestCluster, { servicePort }: Shop): Promise<void> {
+  const { status } = await fetch(`http://127.0.0.1:${servicePort}/${id}`, { method: 'POST' })
+  assert.equal(status, 200)
 }
 
 async function addJob(id: string, cluster: TestCluster): Promise<void> {
@@ -56,6 +64,15 @@ async function hasReceipt(id: string, cluster: TestCluster): Promise<void> {
   assert.ok((await receipts(id, cluster)) > 0, 'no receipt')
 }
 
+async function hasOneReceipt(id: string, cluster: TestCluster): Promise<void> {
+  assert.equal(await receipts(id, cluster), 1)
+}
+
+async function isPaid(id: string, _: TestCluster, { db }: Shop): Promise<void> {
+  const { rows } = await db.query('SELECT status FROM orders WHERE id = $1', [id])
+  assert.equal(rows[0]?.status, 'paid')
+}
+
 /** By the service's file. */
 export const cases: Readonly<Record<string, Case>> = {
   'double-charge.ts': { client: 'KafkaJS' },
@@ -64,6 +81,12 @@ export const cases: Readonly<Record<string, Case>> = {
   'DualWrite.java': { client: 'Java', needs: ['JDBC_URL'], check: hasReceipt },
   'random-key.ts': { client: 'BullMQ', needs: ['DATABASE_URL', 'PAYMENTS_URL'], act: addBullmqJob },
   'swallowed-error.ts': { client: 'defineQueue', act: addJob },
+  'nest-missing-await.ts': { client: 'NestJS' },
+  'early-outbox.ts': { client: 'KafkaJS', ready: 'listening', act: postOrder, check: hasReceipt },
+  'timeout_fallback.py': { client: 'Python', needs: ['DATABASE_URL', 'PAYMENTS_URL'] },
+  'OffsetsOutside.java': { client: 'Java', needs: [], check: hasOneReceipt },
+  'redis-marker.ts': { client: 'BullMQ', needs: ['DATABASE_URL', 'REDIS_URL'], act: addBullmqJob },
+  'stale-status.ts': { client: 'defineQueue', instances: 2, act: addJob, check: isPaid },
 }
 
 export async function optionsOf(
@@ -72,14 +95,15 @@ export async function optionsOf(
   isFixed: boolean,
 ): Promise<FindBugsOptions> {
   const given = cases[file] ?? assert.fail(`the services are ${Object.keys(cases).join(', ')}`)
-  const { act = order, check = isChargedOnce, needs = ['DATABASE_URL'], instances } = given
+  const { act = order, check = isChargedOnce, needs = ['DATABASE_URL'], instances, ready } = given
   return {
     command: await commandOf(file),
-    env: isFixed ? { FIXED: '1' } : {},
+    env: { FIXED: isFixed ? '1' : undefined, PORT: `${shop.servicePort}` },
     topics: { orders: {}, receipts: {} },
     dependencies: Object.fromEntries(needs.map(name => [name, shop.urls[name]])),
     instances,
-    act,
+    ready,
+    act: (id, cluster) => act(id, cluster, shop),
     check: (id, cluster) => check(id, cluster, shop),
   }
 }

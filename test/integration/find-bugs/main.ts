@@ -18,7 +18,8 @@ assert.ok(sides.length > 0, '--only must be bugs or twins')
 const log = values.verbose ? console.error : () => {}
 const targetSeconds = 60
 
-await using shop = await startShop(postgresPrograms ?? assert.fail('PostgreSQL is not installed'))
+const programs = postgresPrograms ?? assert.fail('PostgreSQL is not installed')
+await using shop = await startShop(programs, { hasRedis: true })
 const times: number[] = []
 for (const side of sides) {
   for (const file of positionals.length > 0 ? positionals : Object.keys(cases)) {

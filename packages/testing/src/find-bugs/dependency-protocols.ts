@@ -12,7 +12,7 @@ const redisCommand = /^\*\d+\r\n\$\d+\r\n([a-z._]{1,30})\r\n/gim
 const unnamedInRedis =
   /^(AUTH|HELLO|CLIENT|INFO|SELECT|PING|QUIT|[PS]?SUBSCRIBE|B[LRZ]M?(POP|MOVE).*|XREAD.*)$/
 const tlsRecord = { handshake: 0x16, data: 0x17 }
-/** The first half of the code in PostgreSQL's StartupMessage, and in its requests for encryption. */
+/** The first half of the code in PostgreSQL's StartupMessage and SSLRequest. */
 const postgresCodes = { startup: 3, encryption: 1234 }
 const maxStatements = 10_000
 

@@ -23,6 +23,8 @@ export class Holdings {
   /** The group of each member id. */
   readonly members = new Map<string, string>()
   readonly transactionalIds = new Set<string>()
+  /** The offsets of its last successful commit in each group. */
+  readonly committed = new Map<string, string>()
   /** By token. */
   readonly locks = new Map<string, BullmqLock>()
 

@@ -21,6 +21,8 @@ export interface Surroundings {
 
 /** Lets the brokers notice the closed connections, and slows a crash loop. */
 const restartDelayMs = 50
+/** A request that is on its way would renew the locks of a frozen process. */
+const lastRequestsMs = 300
 const maxReadyLength = 4_096
 
 /** The variables by which a process finds the cluster. */
@@ -88,6 +90,7 @@ export class Instance implements AsyncDisposable {
   async freeze(meanwhile: () => Promise<void>): Promise<void> {
     this.#process?.signal('SIGSTOP')
     try {
+      await nodeClock.sleep(lastRequestsMs)
       await this.holdings.expire(this.#around.cluster)
       await meanwhile()
     } finally {

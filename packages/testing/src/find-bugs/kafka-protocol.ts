@@ -20,10 +20,6 @@ export interface KafkaContext {
   readonly onEvent: (what: string) => void
 }
 
-interface Connection extends KafkaContext {
-  lastCommit?: string
-}
-
 interface Reading<Response> extends Partial<Request> {
   /** What the broker responds if the request is to fail. */
   readonly error?: wire.ErrorName
@@ -33,7 +29,7 @@ interface Reading<Response> extends Partial<Request> {
 type Schemas = typeof wire
 type Reader<S extends wire.ApiSchema> = (
   request: wire.RequestOf<S>,
-  connection: Connection,
+  context: KafkaContext,
 ) => Reading<wire.ResponseOf<S>>
 type Readers = {
   readonly [N in wire.ApiName & keyof Schemas]?: Schemas[N] extends wire.ApiSchema
@@ -43,13 +39,14 @@ type Readers = {
 
 /** KafkaJS notices a rebalance only between fetches, which wait for 5 s. */
 const maxFetchWaitMs = 500
+const latestTimestamp = -1
 /** What a worker sends without having a job, or on a timer. */
 const upkeep = /^(claim|sweep|extend|listen|setMeta|subscribe|declareSchedulers)$/
 
 const json = <T>(bytes: Uint8Array): T | undefined =>
   bytes.length === 0 ? undefined : JSON.parse(Buffer.from(bytes).toString())
 
-function joining({ groupId }: { groupId: string }, { holdings, work }: Connection) {
+function joining({ groupId }: { groupId: string }, { holdings, work }: KafkaContext) {
   work.groupIds.add(groupId)
   const onResponse = (response: { memberId: string | null; errorCode: number }): void => {
     if (response.memberId) holdings.members.set(response.memberId, groupId)
@@ -88,18 +85,25 @@ const fetch: Reader<Schemas['Fetch']> = (request, { holdings, work, onWork }) =>
   return { onResponse }
 }
 
-const commit: Reader<Schemas['OffsetCommit']> = ({ topics, groupId }, connection) => {
-  // Java's client repeats its offsets on a timer.
-  if (connection.lastCommit === JSON.stringify([groupId, topics])) return {}
-  connection.lastCommit = JSON.stringify([groupId, topics])
-  connection.work.groupIds.add(groupId)
-  const name = `OffsetCommit ${connection.work.namesOf(topics)}`
-  return { name, isAcknowledgement: true, error: 'REBALANCE_IN_PROGRESS' }
+const commit: Reader<Schemas['OffsetCommit']> = ({ topics, groupId }, { holdings, work }) => {
+  const offsets = JSON.stringify(topics)
+  // A repeat, on a timer or after a lost response, must not get the fault of a later run.
+  if (holdings.committed.get(groupId) === offsets) return {}
+  work.groupIds.add(groupId)
+  return {
+    name: `OffsetCommit ${work.namesOf(topics)}`,
+    isAcknowledgement: true,
+    error: 'REBALANCE_IN_PROGRESS',
+    onResponse(response) {
+      const partitions = response.topics.flatMap(each => each.partitions)
+      if (partitions.every(each => each.errorCode === 0)) holdings.committed.set(groupId, offsets)
+    },
+  }
 }
 
 function acknowledging(
   { topics }: Pick<wire.RequestOf<Schemas['ShareAcknowledge']>, 'topics'>,
-  { holdings, work }: Connection,
+  { holdings, work }: KafkaContext,
 ): Reading<unknown> {
   holdings.stages.add('fetching')
   const done = topics.filter(each => each.partitions.some(p => p.acknowledgementBatches.length > 0))
@@ -120,8 +124,8 @@ const claimJobs: Reader<Schemas['ClaimJobs']> = ({ topic, body }, { holdings, wo
   }
 }
 
-const alterJobs: Reader<Schemas['AlterJobs']> = ({ topic, body }, connection) => {
-  const { holdings, work, onWork, port } = connection
+const alterJobs: Reader<Schemas['AlterJobs']> = ({ topic, body }, context) => {
+  const { holdings, work, onWork, port } = context
   const operations = json<AlterJobsBody>(body)?.operations ?? []
   const verbs = operations.map(each => (each.op === 'bullmq' ? each.command.do : each.op))
   const verb = verbs.find(each => !upkeep.test(each))
@@ -149,6 +153,17 @@ const leaving: Reader<Schemas['LeaveGroup']> = ({ groupId }, { onEvent }) => ({
   onResponse: () => onEvent(`left the group "${groupId}"`),
 })
 
+const listOffsets: Reader<Schemas['ListOffsets']> = ({ topics }, { holdings, onEvent }) => {
+  if (!holdings.stages.has('joined') || holdings.stages.has('fetching')) return {}
+  for (const { name, partitions } of topics) {
+    const atEnd = partitions.filter(({ timestamp }) => timestamp === latestTimestamp)
+    const where = `"${name}" partition ${atEnd.map(each => each.partitionIndex).join(', ')}`
+    if (atEnd.length > 0)
+      onEvent(`looked up the end of ${where}, as a consumer without a committed offset does`)
+  }
+  return {}
+}
+
 const readers: Readers = {
   Metadata: [wire.Metadata, (_, { work }) => ({ onResponse: ({ topics }) => work.learn(topics) })],
   FindCoordinator: [wire.FindCoordinator, () => ({})],
@@ -157,6 +172,7 @@ const readers: Readers = {
   ConsumerGroupHeartbeat: [wire.ConsumerGroupHeartbeat, joining],
   ShareGroupHeartbeat: [wire.ShareGroupHeartbeat, joining],
   LeaveGroup: [wire.LeaveGroup, leaving],
+  ListOffsets: [wire.ListOffsets, listOffsets],
   Produce: [wire.Produce, produce],
   Fetch: [wire.Fetch, fetch],
   OffsetCommit: [wire.OffsetCommit, commit],
@@ -169,7 +185,6 @@ const readers: Readers = {
 }
 
 export function kafkaProtocol(context: KafkaContext): Protocol {
-  const connection: Connection = { ...context }
   const [requests, responses] = [new wire.FrameReader(), new wire.FrameReader()]
   /** By correlation id. */
   const open = new Map<number, (frame: Buffer) => { bytes: Buffer; answers: Request[] }>()
@@ -180,7 +195,7 @@ export function kafkaProtocol(context: KafkaContext): Protocol {
     if (row === undefined) return { bytes: framed(frame) }
     const [schema, reader] = row as [wire.ApiSchema, Reader<wire.ApiSchema>]
     const body = wire.decodeRequest(schema, apiVersion, frame, bodyOffset)
-    const { name, error, onResponse, ...facts } = reader(body, connection)
+    const { name, error, onResponse, ...facts } = reader(body, context)
     const hurried = { ...body, maxWaitMs: maxFetchWaitMs }
     const bytes =
       Number(body.maxWaitMs) > maxFetchWaitMs

@@ -18,7 +18,7 @@ const maxLineLength = 300
 const headlines: Readonly<Record<FoundBug['outcome'], string>> = {
   wrong: 'the result is wrong',
   missing: 'the result never came (check fails just as it does without act)',
-  unfinished: 'the result never came, because the service did not finish its work',
+  unfinished: 'the service never finished its work',
 }
 
 const indented = (lines: readonly string[]): string[] => lines.map(line => `  ${line}`)

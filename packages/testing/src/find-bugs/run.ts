@@ -29,6 +29,8 @@ const maxOutputLength = 64 * 1024
 const delayMs = 3_000
 /** An event that comes more often is a loop, and no longer counts as progress. */
 const maxRounds = 20
+/** Two faults do not explain more deliveries of one record or job. */
+const maxDeliveries = 5
 
 export const now = (): number => nodeClock.monotonicMs()
 
@@ -50,8 +52,10 @@ export class Run {
   readonly #plan: Plan
   readonly #context: RunContext
   readonly #rounds = new Map<string, number>()
-  readonly #received = new Set<string>()
+  readonly #received = new Map<string, number>()
   #output = ''
+  #isRetryLoop = false
+  #frozeInVain = false
   #acknowledgements = 0
   #lastReceiver: Sender | undefined
 
@@ -63,6 +67,15 @@ export class Run {
 
   get output(): string {
     return this.#context.settings.redact(this.#output).slice(-maxOutputLength)
+  }
+
+  get hasGotWork(): boolean {
+    return this.#received.size > 0
+  }
+
+  /** Whether every planned fault has happened in full. */
+  get isComplete(): boolean {
+    return this.injected === this.#plan.length && !this.#frozeInVain
   }
 
   get idleMs(): number {
@@ -86,7 +99,9 @@ export class Run {
   gotWork(sender: Sender, what: string): void {
     this.#lastReceiver = sender
     this.#record(`${sender.name} got ${what}${this.#received.has(what) ? ' again' : ''}`, 'work')
-    if (this.#received.size < maxEvents) this.#received.add(what)
+    const deliveries = (this.#received.get(what) ?? 0) + 1
+    if (this.#received.size < maxEvents) this.#received.set(what, deliveries)
+    this.#isRetryLoop = deliveries > maxDeliveries
   }
 
   async onRequest(
@@ -155,8 +170,11 @@ export class Run {
       const hasMoved = async (): Promise<boolean> =>
         this.#lastReceiver !== sender || !(await this.#context.hasWorkLeft())
       await this.#until(settings.timeoutMs, hasMoved)
+      this.#frozeInVain ||= !(await hasMoved())
       // The other instance may not finish, because this one can have a lock in the database.
-      await this.#until(settings.timeoutMs, () => this.idleMs > 2 * quietMs)
+      const isOver = async (): Promise<boolean> =>
+        this.idleMs > quietMs + ((await this.#context.hasWorkLeft()) ? delayMs : 0)
+      await this.#until(settings.timeoutMs, isOver)
     })
     this.note(`${sender.name} continued, and its ${name} arrived`)
   }
@@ -177,6 +195,6 @@ export class Run {
 
   #progress(key: string): void {
     const isLoop = (this.#rounds.get(key) ?? 0) > maxRounds || this.events.length >= maxEvents
-    if (!isLoop) this.activeMs = now()
+    if (!isLoop && !this.#isRetryLoop) this.activeMs = now()
   }
 }

@@ -122,8 +122,9 @@ class Search {
     }
     if (error !== undefined || (left.length > 0 && (await service.restart()).length > 0))
       throw await this.#confirm(plan.slice(0, run.injected || 1), result)
-    if (left.length > 0) this.#warnings.push(`after ${name}, until a restart: ${left.join('; ')}`)
-    const isReached = run.injected === plan.length
+    if (left.length > 0)
+      this.#warnings.push(`after ${name}, the service was restarted because ${left.join('; ')}`)
+    const isReached = run.isComplete
     if (isReached) this.#covered.push(name)
     else this.#notReached.push(name)
     return isReached ? [...run.points] : []
@@ -138,7 +139,7 @@ class Search {
       last = await service.attempt(plan, repeatPatienceMs)
       if (last.run.injected < plan.length) continue
       repeats += 1
-      if (last.error !== undefined) recurred += 1
+      if (first.error === undefined ? last.left.length > 0 : last.error !== undefined) recurred += 1
     }
     const { run, error, left } = first
     const finished = error?.replaceAll(run.id, '') === this.#withoutWork ? 'missing' : 'wrong'
@@ -166,6 +167,6 @@ class Search {
     for (const [point, { length }] of Map.groupBy(points, each => each))
       if (length > maxNth) yield `${point} came ${length} times; the first ${maxNth} got faults`
     if (points.length >= maxEvents) yield `only the first ${maxEvents} requests were watched`
-    for (const text of ignored) yield `even without faults, ${text}; no run waited for that`
+    for (const text of ignored) yield `${text}, even while idle; runs stopped waiting for that`
   }
 }

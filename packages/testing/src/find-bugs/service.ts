@@ -28,7 +28,7 @@ export class Service implements AsyncDisposable {
   readonly signal: AbortSignal
   readonly instances: readonly Instance[]
   readonly polling = new Set<string>()
-  /** Work that stays unfinished without any fault, so that runs cannot wait for it. */
+  /** Work that even the idle service leaves unfinished, so that runs cannot wait for it. */
   readonly ignored = new Set<string>()
   holdMs = 500
   quietMs = 400
@@ -89,9 +89,14 @@ export class Service implements AsyncDisposable {
 
   /** Gives unfinished work to new processes. Resolves with what they leave unfinished too. */
   async restart(): Promise<string[]> {
-    this.#nextRun([])
+    const run = this.#nextRun([])
     await Promise.all(this.instances.map(each => each.kill()))
-    return await this.#settle()
+    const left = await this.#settle()
+    const isUp = run.exits.length === 0 && this.instances.every(each => this.#isUp(each))
+    if (run.hasGotWork || !isUp) return left
+    // A consumer that starts at the end never commits the records before it.
+    for (const each of left) this.ignored.add(each)
+    return []
   }
 
   /** Resolves with the text of the failure, if there is one. */
@@ -156,7 +161,7 @@ export class Service implements AsyncDisposable {
     )
   }
 
-  /** Waits until the service is idle, or has made no progress in time. Resolves with what is left. */
+  /** Waits until the service is idle, or its time is up. Resolves with what is left. */
   async #settle(): Promise<string[]> {
     const { run, settings } = this
     for (let upMs = now(); ; await nodeClock.sleep(pollMs, this.signal)) {
