@@ -44,7 +44,13 @@ export const slow: readonly string[] = [
   ...[
     ...['explain', 'new-partitions', 'recreated-topics', 'regressions', 'wrong-clock'],
     ...['reads/replays', 'jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
-    ...['aim/bugs', 'aim/reports', 'rebalances/patterns', 'subscriptions/simulation'],
+    ...[
+      'aim/bugs',
+      'aim/real-calls',
+      'aim/reports',
+      'rebalances/patterns',
+      'subscriptions/simulation',
+    ],
     ...['queue/store/connections', 'queue/adding/enqueue-full-disk', 'queue/store/faults'],
     ...['queue/store/names', 'queue/store/restarts', 'queue/steps/steps', 'queue/finding/stuck'],
   ].map(name => `test/simulation/${name}`),

@@ -20,8 +20,11 @@ export function klammBackend(kafka: Kafka): BackendFactory {
   const version = installedVersion()
   if (version !== undefined) checkVersion(version)
   const links = new Links(kafka)
+  const probe = kafka.origin().options.env?.probe
   return (name, options, { withBlockingConnection } = {}) => {
     const role = withBlockingConnection ? 'worker' : 'other'
-    return new KlammBackend({ name, options, session: new Session(links), role })
+    const backend = new KlammBackend({ name, options, session: new Session(links), role })
+    probe?.watchBullmq({ backend, queue: name, options, isWorker: role === 'worker' })
+    return backend
   }
 }

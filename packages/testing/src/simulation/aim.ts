@@ -3,7 +3,7 @@
 
 import { seededRandom } from '@klamm/base'
 
-export type AimedKind = 'kill' | 'pause' | 'delay'
+export type AimedKind = 'kill' | 'pause' | 'delay' | 'fail'
 /** The faults that fit a point. One with a higher rank waits until others have had more tries. */
 export type Ranks = Readonly<Partial<Record<AimedKind, number>>>
 
@@ -17,14 +17,14 @@ interface Point {
   isHit: boolean
 }
 
-/** Per run. A kill or pause can cost a job one of its attempts, of which it has 5 by default. */
-const budget: Readonly<Record<AimedKind, number>> = { kill: 3, pause: 1, delay: 2 }
+/** Per run. A kill, pause or failure can cost a job one of its attempts, of which it has 5 by default. */
+const budget: Readonly<Record<AimedKind, number>> = { kill: 3, pause: 1, delay: 2, fail: 2 }
 /** The names of steps and jobs may contain ids, so there can be any number of points. */
 const maxPoints = 1_000
 
 export class Aim {
   readonly points = new Map<string, Point>()
-  readonly counts = { faults: 0, kills: 0, pauses: 0, redeliveries: 0 }
+  readonly counts = { faults: 0, kills: 0, pauses: 0, failures: 0, redeliveries: 0 }
   #random = seededRandom(0)
   #left = { ...budget }
 

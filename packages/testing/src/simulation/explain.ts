@@ -9,6 +9,8 @@ export interface Outcome {
   /** Undefined if the run has passed. */
   readonly message?: string
   readonly cause?: unknown
+  /** Whether a real call has not ended, so that a repetition would block too. */
+  readonly isStuck?: boolean
 }
 
 const max = { runs: 40, lines: 24, points: 10 }
@@ -16,20 +18,25 @@ const max = { runs: 40, lines: 24, points: 10 }
 /** `rerun` injects only the given faults. Undefined if the run does not fail again as it did. */
 export async function shrunk(first: Outcome, rerun: (ids: readonly string[]) => Promise<Outcome>) {
   let smallest: Outcome | undefined
+  /** Whether further runs would block, or would not get the faults of the first. */
+  let isOver = false
   const tried = new Set<string>()
   // Only the first word of an error is compared, because its values change with the faults.
   const kindOf = ({ message }: Outcome): string | undefined => message?.match(/^[a-z]*/i)?.[0]
   const stillFails = async (ids: readonly string[]): Promise<boolean> => {
     if (tried.has(`${ids}`) || tried.add(`${ids}`).size > max.runs) return false
+    if (isOver) return false
     const outcome = await rerun(ids)
-    if (kindOf(outcome) === kindOf(first)) smallest = outcome
+    isOver = outcome.isStuck === true || first.run.plan.locks.areExpected !== first.run.hasLocks
+    if (isOver) smallest ??= first
+    else if (kindOf(outcome) === kindOf(first)) smallest = outcome
     return smallest === outcome
   }
   const all = first.run.injected
   // Rows that an earlier run has left in a database would make any run fail.
   if (await stillFails([]))
     return (await rerun(all)).message === first.message ? smallest : undefined
-  const aimed = all.filter(id => /^(kill|pause|delay)\./.test(id))
+  const aimed = all.filter(id => /^(kill|pause|delay|fail)\./.test(id))
   // Another fault may only have caused the redelivery that this one struck, so try its first pass.
   for (const id of aimed) if (await stillFails([id.replace(/\d+$/, '1')])) return smallest
   await stillFails(await thin((await stillFails(aimed)) ? aimed : all, stillFails))
@@ -37,7 +44,7 @@ export async function shrunk(first: Outcome, rerun: (ids: readonly string[]) => 
 }
 
 /** The faults, and the calls of handlers for the work that they struck. */
-export function storyOf({ injected, story }: RunFaults, seed: number): string {
+export function storyOf({ injected, story, hasLocks }: RunFaults, seed: number): string {
   const struck = new Set(story.flatMap(({ isFault, ids }) => (isFault ? ids : [])))
   // Faults outside handlers strike no work, so tell what led up to the end of the pause or the run.
   const resumedAt = story.findLastIndex(({ text, isFault }) => isFault && text.endsWith(' resumed'))
@@ -50,15 +57,17 @@ export function storyOf({ injected, story }: RunFaults, seed: number): string {
   const lines = story.filter(isTold).map(({ text }) => text)
   if (lines.length > max.lines) lines.splice(max.lines / 2, lines.length - max.lines, '  …')
   const head = `It fails with ${injected.length} fault${injected.length === 1 ? '' : 's'}.`
-  const replay = `Replay it with the options { seed: ${seed}, replay: '${injected.join(' ')}' }`
+  const locks = hasLocks ? ', locks: true' : ''
+  const replay = `Replay it with the options { seed: ${seed}, replay: '${injected.join(' ')}'${locks} }`
   return [head, ...lines, replay].join('\n')
 }
 
-export function coverageOf({ points, counts }: Aim): string {
+export function coverageOf({ points, counts }: Aim, failsReal: boolean): string {
   const never = [...points].flatMap(([name, { isHit }]) => (isHit ? [] : [name]))
   const summary =
     `simulate passed. Faults: ${counts.faults}, kills inside handlers: ${counts.kills}, pauses ` +
-    `inside handlers: ${counts.pauses}, redeliveries: ${counts.redeliveries}, points hit: ` +
+    `inside handlers: ${counts.pauses}, redeliveries: ${counts.redeliveries}, failed real() calls: ` +
+    `${counts.failures}${failsReal ? '' : ' (failReal is off)'}, points hit: ` +
     `${points.size - never.length} of ${points.size}`
   if (never.length > max.points)
     never.splice(max.points, Infinity, `${never.length - max.points} more`)

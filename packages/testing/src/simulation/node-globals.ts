@@ -50,6 +50,10 @@ export function caller(): SimulatedProcess | undefined {
 
 /** What the application's shared modules use when a process calls them. */
 export interface Owner {
+  isAlive(): boolean
+  hasMadeRealCall?: boolean
+  /** Set once it continues after its death, to release its locks: its real calls since then. */
+  lateCalls?: number
   client?: object
   real?: <T>(work: Promise<T> | (() => Promise<T>)) => Promise<T>
 }
@@ -241,8 +245,10 @@ function watchRealWork(undo: DisposableStack): void {
   undo.defer(() => hook.disable())
   // A connection that was opened earlier, as in a database pool, creates no resource for a query.
   wrap(undo, Socket.prototype, 'write', {
-    apply(write, socket: { readonly fd?: number }, args) {
-      if (socket.fd !== 1 && socket.fd !== 2) caller()?.onRealWork('network I/O', () => true)
+    apply(write, socket: Socket & { readonly fd?: number }, args) {
+      // A pool's timer may close an idle connection, with a last message that gets no answer.
+      const isPending = (): boolean => !socket.writableEnded
+      if (socket.fd !== 1 && socket.fd !== 2) caller()?.onRealWork('network I/O', isPending)
       return write.apply(socket, args)
     },
   })

@@ -3,14 +3,16 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { Buffer } from 'node:buffer'
-import { inspect } from 'node:util'
 import type { Network } from '@klamm/base/env'
 import { apiNameOf, diagnostics, type ProcessEvent, queueNameOf } from '@klamm/client/internal'
-import type { ClientProbe } from '@klamm/client/internal/simulation'
+import type { ClientProbe, ProbedBackend } from '@klamm/client/internal/simulation'
+import type { Ranks } from './aim.ts'
+import { watchBullmq } from './bullmq-points.ts'
+import { callPlace } from './call-place.ts'
 import { caller } from './node-globals.ts'
 import type { ProcessFaults } from './process-faults.ts'
 import type { GuardedProcess, RealWork } from './replay-guard.ts'
-import type { Work } from './run-faults.ts'
+import { textOf, type Work } from './run-faults.ts'
 
 /** The code of one call of a handler, of one of its steps, or outside all handlers. */
 interface Scope {
@@ -36,7 +38,7 @@ const ordinals = ['1st', '2nd', '3rd', '4th', '5th', '6th', '7th', '8th']
 const realCallMs = { least: 0.2, most: 8 }
 /** A new group waits this long for more members, and once more if one has come. */
 const initialRebalanceDelayMs = 3_000
-const maxTextLength = 80
+const beforeCommit = 'between the return of the handler and its commit'
 const scopes = new AsyncLocalStorage<Scope>()
 
 export class ProcessPoints implements ClientProbe {
@@ -82,21 +84,61 @@ export class ProcessPoints implements ClientProbe {
   }
 
   real<T>(work: RealWork<T>, real: GuardedProcess['real']): Promise<T> {
-    if (caller() === undefined) return real(work)
     const [faults, scope] = [this.#faults, this.#scope]
-    const name = nextCall(scope, 'real() call')
+    if (caller() === undefined || faults.isDead) return real(work)
+    const { locks, realError } = faults.run.plan
+    const isEdge = scope.work !== undefined && scope.step === undefined && scope.counts.size === 0
+    // It would take a lock just before its kill.
+    if (isEdge && locks.areExpected && faults.state === 'doomed') return new Promise(() => {})
+    const [name, place] = [nextCall(scope, 'real() call'), callPlace()]
+    const mayFail = (others: Ranks, fail: number): Ranks =>
+      realError ? { ...others, fail } : others
+    const before = { stalls: true, isEdge, place }
     // The work of a promise has already begun.
-    const before = typeof work === 'function' ? `before ${name}` : undefined
-    const { kind, resumed } = before ? faults.pass(before, scope.work, ranks.beforeReal, true) : {}
+    const { kind, resumed } =
+      typeof work === 'function'
+        ? faults.pass(`before ${name}`, scope.work, mayFail(ranks.beforeReal, 0), before)
+        : {}
     const earlier = scope.latest
-    const result = (resumed?.then(() => real(work)) ?? real(work)).finally(async () => {
-      const { share, resumed } = faults.pass(`after ${name}`, scope.work, ranks.afterCall)
-      await (resumed ?? faults.clock.sleep(realCallMs.least + share ** 3 * realCallMs.most))
-      await earlier
-    })
-    if (kind !== 'kill') scope.latest = result.catch(() => {})
+    const start = (): Promise<T> => real(work, place)
+    const result =
+      kind === 'fail'
+        ? (resumed as Promise<never>)
+        : (resumed?.then(start) ?? start()).finally(async () => {
+            if (faults.isDead) return
+            const after = mayFail(ranks.afterCall, 0.5)
+            const { share, resumed } = faults.pass(`after ${name}`, scope.work, after, { place })
+            // Another program would run into the lock, and an earlier call may be waiting for it.
+            if (locks.areExpected) return
+            await (resumed ?? faults.sleep(realCallMs.least + share ** 3 * realCallMs.most))
+            await earlier
+          })
+    if (kind !== 'kill' && kind !== 'fail') scope.latest = result.catch(() => {})
     // A rejection that the program ignores must still count as unhandled.
     return result.then()
+  }
+
+  watchBullmq(backend: ProbedBackend): void {
+    const faults = this.#faults
+    const { run, name } = faults
+    watchBullmq(backend, {
+      begin: work => void this.#begin(work),
+      process(call) {
+        const scope: Scope = { counts: new Map() }
+        return scopes.run(scope, call, work => Object.assign(scope, { work }))
+      },
+      async end(work, failure, commit) {
+        if (!failure) await faults.pass(beforeCommit, work, ranks.end, { isEdge: true }).resumed
+        const answer = await commit().catch((error: unknown) => {
+          run.ended(name, work, textOf(Object(error).message))
+          throw error
+        })
+        // A job that has no children to wait for continues.
+        if (answer !== false) run.ended(name, work, failure)
+        return answer
+      },
+      send: (call, queue) => (caller() === undefined ? call() : this.#send(call, queue)),
+    })
   }
 
   watch(source: { take(): unknown; finish(): void }, groupId: string | undefined): void {
@@ -147,14 +189,16 @@ export class ProcessPoints implements ClientProbe {
   }
 
   #begin(work: Work): Scope {
-    this.#faults.run.began(this.#faults.name, work)
+    if (!this.#faults.isDead) this.#faults.run.began(this.#faults.name, work)
     this.#faults.pass('at the first await of the handler', work, ranks.start)
     return { work, counts: new Map() }
   }
 
   #end(work: Work, failure?: string): Promise<void> | undefined {
-    const where = 'between the return of the handler and its commit'
-    const resumed = failure ? undefined : this.#faults.pass(where, work, ranks.end).resumed
+    if (this.#faults.isDead) return new Promise(() => {})
+    const resumed = failure
+      ? undefined
+      : this.#faults.pass(beforeCommit, work, ranks.end, { isEdge: true }).resumed
     if (resumed === undefined) this.#faults.run.ended(this.#faults.name, work, failure)
     return resumed
   }
@@ -179,7 +223,8 @@ export class ProcessPoints implements ClientProbe {
   }
 
   #mayHold(where: string, { work }: Scope): void {
-    if (this.#faults.pass(where, work, ranks.beforeSend, true).kind) this.#holdsWrites = true
+    if (this.#faults.pass(where, work, ranks.beforeSend, { stalls: true }).kind)
+      this.#holdsWrites = true
   }
 }
 
@@ -215,11 +260,4 @@ function workOf(event: Omit<ProcessEvent, 'clientId' | 'offset' | 'around'>): Wo
   const more = messages.length > 1 ? ` and ${messages.length - 1} more` : ''
   const text = `${textOf(messages[0]?.value ?? messages[0]?.key)}${more}`
   return { handler, ids: ids.map(id => `${handler} ${partition} ${id}`), text, job }
-}
-
-function textOf(value: unknown): string {
-  const plain = value instanceof Uint8Array ? Buffer.from(value).toString() : value
-  const text = typeof plain === 'string' ? plain : inspect(plain, { breakLength: Infinity })
-  const start = text.slice(0, maxTextLength).replaceAll(/\p{Cc}/gu, ' ')
-  return text.length > maxTextLength ? `${start}…` : start
 }

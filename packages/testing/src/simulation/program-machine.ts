@@ -98,12 +98,14 @@ export class ProgramMachine implements ClientMachine {
       this.#crash('process')
       world.scheduler.after(downtimeMs, () => node.isUp || this.#begin())
     }
-    this.#faults = run && new ProcessFaults(run, clock, { node, kill, expire })
+    this.#faults =
+      run && new ProcessFaults(run, clock, { node, owner: process.owner, kill, expire })
     const probe = this.#faults && new ProcessPoints(this.#faults)
     const env = { ...process.env, probe, network: probe?.networkOver(network) ?? network }
     const client = (options: ClientOptions = {}): Kafka =>
       new Kafka({ clientId: name, ...options, brokers, env })
-    const real: typeof process.real = probe ? work => probe.real(work, process.real) : process.real
+    const real: ProgramProcess['real'] = work =>
+      probe?.real(work, process.real) ?? process.real(work)
     Object.assign(process.owner, { client: client(), real: probe && real })
     const started = process.enter(() => start({ incarnation, clock, client, real }))
     started.catch(error => {
@@ -111,7 +113,10 @@ export class ProgramMachine implements ClientMachine {
       if (!node.isUp || node.incarnation !== incarnation) return
       // No call outlasts an aimed pause. The process exits, and its supervisor starts it again.
       const isOfClient = KafkaError.is(error) && KafkaError.is(error.cause ?? error)
-      if (this.#faults?.hasBeenPaused && isOfClient) kill(0)
+      const isInjected = [error, error?.cause, error?.cause?.cause].some(
+        each => each !== undefined && this.#faults?.errors.has(each),
+      )
+      if (isInjected || (this.#faults?.hasBeenPaused && isOfClient)) kill(0)
       else onFailure(error)
     })
   }

@@ -5,7 +5,9 @@ import type { Random } from '@klamm/base'
 import type { Clock, Env, Timer } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Scheduler, SimNode, SimWorld } from '@klamm/sim'
+import { callPlace } from './call-place.ts'
 import { caller, type Owner, owners, runAs, type SimulatedProcess } from './node-globals.ts'
+import { RealLocks } from './real-locks.ts'
 
 /** A function that starts real I/O, or the promise of I/O that has just been started. */
 export type RealWork<T> = Promise<T> | (() => Promise<T>)
@@ -17,7 +19,13 @@ export interface GuardedProcess {
   readonly owner: Owner
   /** Runs code of this process, within the current event. */
   enter<T>(run: () => T): T
-  real<T>(work: RealWork<T>): Promise<T>
+  real<T>(work: RealWork<T>, place?: () => string): Promise<T>
+}
+
+interface RealCall {
+  name(): string
+  /** Whether the simulation has stopped waiting for its end. */
+  isBlocked: boolean
 }
 
 /** What users' code has done in one event. */
@@ -43,10 +51,24 @@ const stalledMs = 250
 /** The same, for an inner call of `real`. */
 const nestedStalledMs = 5_000
 
-const stuck = 'real() has taken 10 s; it must not wait for a broker, or for a lock of another call'
+/** In real time: how long a call stops virtual time where locks are expected, and elsewhere. */
+const blockedMs = 200
+const stuckMs = 10_000
+const blockedPollMs = 5
+/** The default of `realTimeout`, once a kill may have left a lock behind. */
+const afterKillMs = 60_000
+
+const stuck = 'has taken 10 s; it must not wait for a broker'
+const assumingLocks =
+  '. In case it waits for a lock, simulate continues as with the option locks: true, which injects fewer faults'
 const advice = 'Await real I/O as real(() => …), and keep no reference to a timer function'
 
 export class ReplayGuard {
+  locks = new RealLocks()
+  /** Called in events, for as long as a real call is blocked. */
+  onBlocked: (() => void) | undefined
+  /** The real calls in progress, with their real timers. */
+  readonly #calls = new Map<RealCall, Timer[]>()
   readonly #world: SimWorld
   readonly #scheduler: Scheduler
   #notes: EventNotes | undefined
@@ -68,22 +90,25 @@ export class ReplayGuard {
 
   /** Fails the run unless an event has led to the call. */
   requireEvent(): void {
-    if (this.#scheduler.isInEvent) return
+    if (this.#scheduler.isInEvent || owners.getStore()?.lateCalls !== undefined) return
     const problem = 'simulated code was resumed by real I/O or a real timer'
     this.#failure ??= new Error(`${problem}, so the run could not be replayed. ${advice}`)
   }
 
   /** Starts a process on the node. `who` names it in errors. */
   start(node: SimNode, who: string): GuardedProcess {
-    const owner: Owner = {}
+    const owner: Owner = { isAlive: () => node.isUp && node.incarnation === incarnation }
     const enter = <T>(run: () => T): T => owners.run(owner, () => runAs(process, run))
     const env = node.start(enter)
-    const random = this.#world.random(`globals/${node.name}/${node.incarnation}`)
-    const process = this.#processOf(env.clock, random, who)
-    return { env, owner, enter, real: work => this.#real(env.clock, work) }
+    const { incarnation } = node
+    const random = this.#world.random(`globals/${node.name}/${incarnation}`)
+    const process = this.#processOf(env.clock, random, who, owner)
+    const real: GuardedProcess['real'] = (work, place = callPlace()) =>
+      this.#real(env.clock, owner, work, () => `a real() call of ${who}${place()}`)
+    return { env, owner, enter, real }
   }
 
-  #processOf(clock: Clock, random: Random, who: string): SimulatedProcess {
+  #processOf(clock: Clock, random: Random, who: string, owner: Owner): SimulatedProcess {
     const scheduler = this.#scheduler
     const read = (ms: number): number => {
       if (++this.#current.clockReads <= maxClockReads) return ms
@@ -93,7 +118,8 @@ export class ReplayGuard {
     }
     return {
       get isInEvent() {
-        return scheduler.isInEvent
+        // A killed process must not get real timers, with which it would run forever.
+        return scheduler.isInEvent || owner.lateCalls !== undefined
       },
       random,
       setTimer: (delayMs, run) => this.#setTimer(clock, delayMs, run),
@@ -132,19 +158,75 @@ export class ReplayGuard {
   }
 
   /** Results arrive as events, in the order of the calls, whichever work has ended first. */
-  #real<T>(clock: Clock, work: RealWork<T>): Promise<T> {
+  #real<T>(clock: Clock, owner: Owner, work: RealWork<T>, name: () => string): Promise<T> {
+    const { locks } = this
+    if (owner.lateCalls !== undefined) return locks.lateCall(owner, work)
     const isPromise = typeof work !== 'function'
     const started = isPromise ? Promise.resolve(work) : runAs(undefined, async () => await work())
     // This call is a part of other real work.
     if (caller() === undefined) return started
-    const ended = this.#scheduler.outside(started).catch(() => {})
-    const warn = (): void => process.emitWarning(stuck, { code: 'KLAMM_REAL_STUCK' })
-    const watchdog = runAs(undefined, () => nodeClock.setTimer(10_000, warn))
-    void ended.then(() => watchdog.cancel())
+    owner.hasMadeRealCall = true
+    const ended = started.catch(() => {})
+    const call: RealCall = { name, isBlocked: false }
+    void this.#scheduler.outside(runAs(undefined, () => this.#untilEndedOrBlocked(call, ended)))
     return new Promise(resolve => {
-      const own = this.#setTimer(clock, 0, () => resolve(started), nestedStalledMs)
+      const resume = locks.hold(owner, () => resolve(started))
+      const deliver = (): void => {
+        if (!call.isBlocked) return void resume()
+        // The holder of the lock needs virtual time, which must not outrun a call that is just slow.
+        this.onBlocked?.()
+        locks.finishKilled()
+        void this.#scheduler.outside(runAs(undefined, () => nodeClock.sleep(blockedPollMs)))
+        clock.setTimer(blockedPollMs, deliver)
+      }
+      const own = this.#setTimer(clock, 0, deliver, nestedStalledMs)
       if (isPromise) void this.#watch(ended, this.#current, own)
     })
+  }
+
+  #untilEndedOrBlocked(call: RealCall, ended: Promise<unknown>): Promise<void> {
+    const { locks } = this
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const block = (): void => {
+      call.isBlocked = true
+      resolve()
+    }
+    const timeoutMs = locks.timeoutMs ?? (locks.lastKill === undefined ? undefined : afterKillMs)
+    const timeOut = (): void => {
+      this.#failure ??= new Error(`a real() call did not end within ${timeoutMs} ms (realTimeout)`)
+      block()
+    }
+    const notice = (): void => {
+      if (!locks.areExpected) {
+        const message = `${call.name()} ${stuck}${locks.arePossible ? assumingLocks : ''}`
+        process.emitWarning(message, { code: 'KLAMM_REAL_STUCK' })
+      }
+      locks.areExpected ||= locks.arePossible
+      if (locks.areExpected || this.#failure !== undefined) block()
+    }
+    const timers = timeoutMs === undefined ? [] : [nodeClock.setTimer(timeoutMs, timeOut)]
+    timers.push(nodeClock.setTimer(locks.areExpected ? blockedMs : stuckMs, notice))
+    this.#calls.set(call, timers)
+    void ended.then(() => {
+      for (const timer of timers) timer.cancel()
+      this.#calls.delete(call)
+      call.isBlocked = false
+      resolve()
+    })
+    return promise
+  }
+
+  /** Ends the run. Returns an explanation if a real call is still blocked. */
+  close(): string | undefined {
+    for (const timer of [...this.#calls.values()].flat()) timer.cancel()
+    const call = [...this.#calls.keys()].find(({ isBlocked }) => isBlocked)
+    if (call === undefined) return undefined
+    const { lastKill } = this.locks
+    const cause =
+      lastKill === undefined
+        ? 'It may wait for a broker, or for a lock that is never released'
+        : `${lastKill}, and may have kept a lock. The option locks: true prevents such kills`
+    return `${call.name()} is stuck. ${cause}`
   }
 
   /**

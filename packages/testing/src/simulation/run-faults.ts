@@ -1,10 +1,13 @@
 // Decides which faults one run gets, and records them and what the programs' handlers did. Each
 // fault has an id, so that a run can be repeated with any subset of its faults.
 
+import { Buffer } from 'node:buffer'
+import { inspect } from 'node:util'
 import { murmur2 } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import type { Scheduler } from '@klamm/sim'
 import type { Aim, AimedKind, Ranks } from './aim.ts'
+import type { RealLocks } from './real-locks.ts'
 
 /** One call of a handler. */
 export interface Work {
@@ -14,7 +17,15 @@ export interface Work {
   readonly ids: readonly string[]
   /** The start of its data. */
   readonly text: string
-  readonly job: { readonly attemptsMade: number } | undefined
+  readonly job: WorkedJob | undefined
+}
+
+interface WorkedJob {
+  readonly attemptsMade: number
+  /** Whether one more interruption would fail it permanently. */
+  readonly isLastChance?: boolean
+  /** The longest time until it runs again after an interruption, if that is known. */
+  readonly redeliveryMs?: number
 }
 
 export interface StoryLine {
@@ -27,6 +38,9 @@ export interface RunPlan {
   readonly seed: number
   readonly kinds: readonly AimedKind[]
   readonly aim: Aim
+  readonly locks: RealLocks
+  /** Creates the error of a failed real call. Undefined if none may fail. */
+  readonly realError: (() => unknown) | undefined
   /** The ids of the only faults to inject. */
   readonly replay: readonly string[] | undefined
 }
@@ -50,21 +64,27 @@ export class RunFaults {
   readonly story: StoryLine[] = []
   /** The handlers that are running, with the names of their programs. */
   readonly running = new Map<Work, string>()
+  /** The ids of interrupted jobs that have not run again, even if the wait for them has ended. */
+  readonly missingJobs = new Set<string>()
   programCount = 0
   /** `draining` is the time in which `heal` waits for the programs. */
   phase: 'faults' | 'draining' | 'healed' = 'faults'
   /** The time spent waiting for programs to recover, which no time limit counts. */
   addedMs = 0
+  /** Whether locks were expected from the start of this run. */
+  readonly hasLocks: boolean
   readonly plan: RunPlan
   readonly scheduler: Scheduler
   readonly #passes = new Map<string, number>()
   /** By the id of interrupted work, until when it is waited for. */
   readonly #interrupted = new Map<string, number>()
+  #maxAddedMs = maxAddedMs
   #activeAtMs = 0
   #disturbedUntilMs = 0
 
   constructor(plan: RunPlan, scheduler: Scheduler) {
     this.plan = plan
+    this.hasLocks = plan.locks.areExpected
     this.scheduler = scheduler
   }
 
@@ -102,6 +122,8 @@ export class RunFaults {
   /** Whether to inject a fault that was scheduled for a random time. */
   admits(id: string, text: string): boolean {
     const isSpared = this.isRecovering && (!id.startsWith('broker') || this.addedMs > harshWaitMs)
+    if (this.plan.locks.areExpected && this.running.size > 0 && !id.startsWith('broker'))
+      return false
     if (!(this.plan.replay?.includes(id) ?? !isSpared)) return false
     this.injected.push(id)
     this.tell(text, undefined, true)
@@ -112,11 +134,11 @@ export class RunFaults {
    * Returns the fault for a program that passes a point, and a random number for this pass. Both
    * are tied to the work's data and not to the time, so they stay when other faults are removed.
    */
-  at(point: string, work: Work | undefined, ranks: Ranks, mayStrike: boolean) {
+  at(point: string, work: Work | undefined, ranks: Ranks, fits: (kind: AimedKind) => boolean) {
     const { seed, kinds, aim, replay } = this.plan
     const key = `${short(point)}.${short(work?.text ?? '')}`
     const pass = `${key}.${this.#count(key)}`
-    const possible = kinds.filter(each => mayStrike && (each !== 'pause' || this.programCount > 1))
+    const possible = kinds.filter(each => fits(each) && (each !== 'pause' || this.programCount > 1))
     const open = this.phase === 'healed' ? undefined : possible
     const isListed = (kind: AimedKind) => replay?.includes(`${kind}.${pass}`)
     const isRepeat = work !== undefined && this.#count(`${point} ${work.ids[0]}`) > 1
@@ -135,6 +157,7 @@ export class RunFaults {
 
   ended(program: string, work: Work, failure?: string): void {
     this.running.delete(work)
+    for (const id of work.ids) this.missingJobs.delete(id)
     const endMs = this.scheduler.nowMs + retryMs
     for (const [id, untilMs] of this.#interrupted)
       if (work.ids.includes(id)) this.#interrupted.set(id, Math.min(untilMs, endMs))
@@ -145,8 +168,13 @@ export class RunFaults {
   }
 
   /** Only the last message of a batch is sure to come again. */
-  interrupted({ ids }: Work): void {
-    for (const id of ids.slice(-1)) this.#interrupted.set(id, this.scheduler.nowMs + redeliveryMs)
+  interrupted({ ids, job }: Work): void {
+    const waitMs = Math.max(redeliveryMs, job?.redeliveryMs ?? 0)
+    this.#maxAddedMs = Math.max(this.#maxAddedMs, (maxAddedMs * waitMs) / redeliveryMs)
+    for (const id of ids.slice(-1)) {
+      this.#interrupted.set(id, this.scheduler.nowMs + waitMs)
+      if (job) this.missingJobs.add(id)
+    }
   }
 
   tell(text: string, work?: Work, isFault = false): void {
@@ -164,7 +192,7 @@ export class RunFaults {
       if (untilMs <= this.scheduler.nowMs) this.#interrupted.delete(id)
     if (this.isRecovering || this.running.size > 0) this.busy()
     if (this.isRecovering || this.phase === 'draining')
-      this.addedMs = Math.min(maxAddedMs, this.addedMs + tickMs)
+      this.addedMs = Math.min(this.#maxAddedMs, this.addedMs + tickMs)
     this.scheduler.after(tickMs, () => this.#tick())
   }
 }
@@ -172,3 +200,13 @@ export class RunFaults {
 const encoder = new TextEncoder()
 const hash = (text: string): number => murmur2(encoder.encode(text)) & 0x7fffffff
 const short = (text: string): string => hash(text).toString(36).slice(-4)
+
+const maxTextLength = 80
+
+/** The start of a value, for a line of the story. */
+export function textOf(value: unknown): string {
+  const plain = value instanceof Uint8Array ? Buffer.from(value).toString() : value
+  const text = typeof plain === 'string' ? plain : inspect(plain, { breakLength: Infinity })
+  const start = text.slice(0, maxTextLength).replaceAll(/\p{Cc}/gu, ' ')
+  return text.length > maxTextLength ? `${start}…` : start
+}

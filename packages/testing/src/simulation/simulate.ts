@@ -6,6 +6,7 @@ import { checkedConfig, unknownName } from '@klamm/node/config/config-names'
 import { Aim } from './aim.ts'
 import { coverageOf, type Outcome, shrunk, storyOf } from './explain.ts'
 import { type FaultKind, faultKinds } from './faults.ts'
+import { RealLocks } from './real-locks.ts'
 import { Simulation } from './simulation.ts'
 
 /** Options of `simulate`. */
@@ -20,6 +21,21 @@ export interface SimulationOptions {
   readonly replay?: string
   /** With false, faults come only at random times, and `real` takes no time. Default: true. */
   readonly aim?: boolean
+  /**
+   * Also makes the `real` calls of programs reject, before or after their work. The error has the
+   * code `ECONNRESET`, unless a function creates it. Default: false.
+   */
+  readonly failReal?: boolean | (() => Error)
+  /**
+   * Declares that a transaction or lock spans several `real` calls. Faults then strike only before
+   * and after a handler's calls, and a call may wait for another. Default: false.
+   */
+  readonly locks?: boolean
+  /**
+   * Fails the run if a `real` call takes this long in real time, in ms or as a duration. Default:
+   * `1m` with `failReal` or `locks`, or once a kill may have left a lock behind; otherwise none.
+   */
+  readonly realTimeout?: number | string
   /** The number of brokers. Default: 3. */
   readonly brokers?: number
   /** Broker configs by Kafka's names. */
@@ -34,7 +50,7 @@ export interface SimulationOptions {
   readonly limit?: number | string
 }
 
-const faultIds = /^((broker|(client|crash)\.\d+|(kill|pause|delay)\.\w+\.\w+)\.\d+( |$))*$/
+const faultIds = /^((broker|(client|crash)\.\d+|(kill|pause|delay|fail)\.\w+\.\w+)\.\d+( |$))*$/
 const unrepeatable = 'The run ended differently when it was repeated. Does each run reset its data?'
 
 /** The latest failure of each body, for programs that pass its seed back without `replay`. */
@@ -51,8 +67,67 @@ export async function simulate(
   body: (simulation: Simulation) => Promise<void>,
 ): Promise<void> {
   const { seeds = 10, seed, brokers = 3, config = {}, faults, limit = '10m' } = options
-  const { firstSeed = 1, replay } = options
-  const isAimed = options.aim !== false && faults?.length !== 0
+  const { firstSeed = 1, replay, failReal } = options
+  const { realTimeout = failReal || options.locks ? '1m' : undefined } = options
+  const isAimed = options.aim !== false && (faults?.length !== 0 || Boolean(failReal))
+  checkOptions(options, isAimed)
+  const settings = {
+    brokerCount: brokers,
+    config: checkedConfig(config),
+    faults,
+    limitMs: checkedDurationMs(limit),
+  }
+  const aim = new Aim()
+  const timeoutMs = realTimeout === undefined ? undefined : checkedDurationMs(realTimeout)
+  const locks = new RealLocks(options.locks, timeoutMs)
+  const realError = failReal === true ? connectionReset : failReal || undefined
+  let [hasPrograms, isTouched, isCutShort, missesJob] = [false, false, false, false]
+  for (let current = seed ?? firstSeed; current <= (seed ?? firstSeed + seeds - 1); current++) {
+    const attempt = async (ids: readonly string[] | undefined): Promise<Outcome> => {
+      const world = new Simulation({ ...settings, seed: current })
+      const run = world.follow({ aim, locks, realError, replay: ids }, isAimed)
+      try {
+        return await world.run(body).then(() => ({ run }))
+      } catch (cause) {
+        const message = cause instanceof Error ? cause.message : String(cause)
+        if (world.stuckCall)
+          return { run, cause, message: `${message}\n${world.stuckCall}`, isStuck: true }
+        // Killed processes have continued in this run, so its failure proves nothing.
+        return locks.areExpected === run.hasLocks ? { run, cause, message } : await attempt(ids)
+      }
+    }
+    const key = JSON.stringify([current, settings, config])
+    const ids = replay?.split(' ') ?? (seed === undefined ? undefined : failures.get(body)?.[key])
+    aim.plan(current)
+    const outcome = await attempt(ids)
+    const { injected, programCount, plan, isRecovering } = outcome.run
+    if (outcome.message !== undefined) {
+      const least =
+        programCount > 0 && !ids && !outcome.isStuck ? await shrunk(outcome, attempt) : outcome
+      const { run, cause, message } = least ?? outcome
+      if (programCount > 0) failures.set(body, { [key]: run.injected })
+      const parts = [message, programCount > 0 && storyOf(run, current), !least && unrepeatable]
+      throw new Error(`with seed: ${current}: ${parts.filter(Boolean).join('\n\n')}`, { cause })
+    }
+    aim.counts.faults += injected.length
+    hasPrograms ||= programCount > 0
+    // The faults of brokers count only where none can be aimed.
+    isTouched ||= injected.some(id => !(id.startsWith('broker') && hasPrograms && plan.kinds[0]))
+    isCutShort ||= isRecovering
+    missesJob ||= outcome.run.missingJobs.size > 0
+  }
+  if (hasPrograms) console.log(coverageOf(aim, realError !== undefined))
+  const warn = (problem: string): void =>
+    process.emitWarning(`the simulation passed, but ${problem}`, { code: 'KLAMM_SIMULATION_WEAK' })
+  if (isAimed && !isTouched && (hasPrograms || seed === undefined))
+    warn('no fault touched the program: start it with world.program, and give it work')
+  if (isCutShort) warn('a run ended before its program had recovered: await world.heal() first')
+  else if (missesJob) warn('an interrupted job never ran again: wait for it with world.until')
+}
+
+function checkOptions(options: SimulationOptions, isAimed: boolean): void {
+  const { seeds = 1, seed, firstSeed = 1, brokers = 1, faults, replay } = options
+  const { failReal = false, locks = false } = options
   if (replay !== undefined && !(typeof replay === 'string' && faultIds.test(replay)))
     throw new ConfigError(`replay must be the text from the message of a failure, got ${replay}`)
   if (replay !== undefined && (seed === undefined || !isAimed))
@@ -66,46 +141,12 @@ export async function simulate(
     if (!faultKinds.includes(kind))
       throw new ConfigError(`faults: ${unknownName(kind, faultKinds)}`)
   }
-  const settings = {
-    brokerCount: brokers,
-    config: checkedConfig(config),
-    faults,
-    limitMs: checkedDurationMs(limit),
-  }
-  const aim = new Aim()
-  let [hasPrograms, isTouched, isCutShort] = [false, false, false]
-  for (let current = seed ?? firstSeed; current <= (seed ?? firstSeed + seeds - 1); current++) {
-    const attempt = async (ids: readonly string[] | undefined): Promise<Outcome> => {
-      const world = new Simulation({ ...settings, seed: current })
-      const run = world.follow(aim, ids, isAimed)
-      try {
-        return await world.run(body).then(() => ({ run }))
-      } catch (cause) {
-        return { run, cause, message: cause instanceof Error ? cause.message : String(cause) }
-      }
-    }
-    const key = JSON.stringify([current, settings, config])
-    const ids = replay?.split(' ') ?? (seed === undefined ? undefined : failures.get(body)?.[key])
-    aim.plan(current)
-    const outcome = await attempt(ids)
-    const { injected, programCount, plan, isRecovering } = outcome.run
-    if (outcome.message !== undefined) {
-      const least = programCount > 0 && !ids ? await shrunk(outcome, attempt) : outcome
-      const { run, cause, message } = least ?? outcome
-      if (programCount > 0) failures.set(body, { [key]: run.injected })
-      const parts = [message, programCount > 0 && storyOf(run, current), !least && unrepeatable]
-      throw new Error(`with seed: ${current}: ${parts.filter(Boolean).join('\n\n')}`, { cause })
-    }
-    aim.counts.faults += injected.length
-    hasPrograms ||= programCount > 0
-    // The faults of brokers count only where none can be aimed.
-    isTouched ||= injected.some(id => !(id.startsWith('broker') && hasPrograms && plan.kinds[0]))
-    isCutShort ||= isRecovering
-  }
-  if (hasPrograms) console.log(coverageOf(aim))
-  const warn = (problem: string): void =>
-    process.emitWarning(`the simulation passed, but ${problem}`, { code: 'KLAMM_SIMULATION_WEAK' })
-  if (isAimed && !isTouched && (hasPrograms || seed === undefined))
-    warn('no fault touched the program: start it with world.program, and give it work')
-  if (isCutShort) warn('a run ended before its program had recovered: await world.heal() first')
+  if (typeof failReal !== 'boolean' && typeof failReal !== 'function')
+    throw new ConfigError(`failReal must be a boolean or a function, got ${failReal}`)
+  if (failReal && !isAimed) throw new ConfigError('failReal cannot be combined with aim: false')
+  if (typeof locks !== 'boolean') throw new ConfigError(`locks must be a boolean, got ${locks}`)
+}
+
+function connectionReset(): Error {
+  return Object.assign(new Error('simulate has failed this real() call'), { code: 'ECONNRESET' })
 }

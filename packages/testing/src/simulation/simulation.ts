@@ -21,7 +21,7 @@ import { Nemesis } from './nemesis.ts'
 import { owners, replaceGlobals } from './node-globals.ts'
 import { type ClientOptions, ProgramMachine, type StartProgram } from './program-machine.ts'
 import { type GuardedProcess, ReplayGuard } from './replay-guard.ts'
-import { RunFaults, type RunPlan } from './run-faults.ts'
+import { RunFaults, type RunPlan, tickMs } from './run-faults.ts'
 import { SimCluster } from './sim-cluster.ts'
 
 export interface RunOptions {
@@ -83,6 +83,8 @@ function settingsOf(random: Random, asked: readonly FaultKind[] | undefined): Fa
 export class Simulation {
   /** The seed of this run. Use it to seed your own random number generators. */
   readonly seed: number
+  /** @private Set if the run has ended while a real call was blocked. */
+  stuckCall: string | undefined
   readonly #options: RunOptions
   readonly #world: SimWorld
   readonly #cluster: SimCluster
@@ -133,12 +135,15 @@ export class Simulation {
   }
 
   /** @private Call it before `run`. Without `isAimed`, the result stays empty. */
-  follow(aim: RunPlan['aim'], replay: RunPlan['replay'], isAimed: boolean): RunFaults {
+  follow(plan: Omit<RunPlan, 'seed' | 'kinds'>, isAimed: boolean): RunFaults {
     const { seed, faults = faultKinds } = this.#options
     const kinds: AimedKind[] = this.#mayKillPrograms ? ['kill'] : []
     if (faults.includes('freeze')) kinds.push('pause')
     if (faults.includes('clog')) kinds.push('delay')
-    const run = new RunFaults({ seed, kinds, aim, replay }, this.#world.scheduler)
+    if (plan.realError) kinds.push('fail')
+    const run = new RunFaults({ ...plan, seed, kinds }, this.#world.scheduler)
+    this.#guard.locks = plan.locks
+    this.#guard.onBlocked = () => this.#run?.busy(tickMs)
     if (isAimed) this.#run = run
     return run
   }
@@ -171,6 +176,7 @@ export class Simulation {
     }
     const [world, run] = [this.#world, this.#run]
     run?.addProgram()
+    this.#guard.locks.arePossible = true
     const program = new ProgramMachine({
       world,
       guard: this.#guard,
@@ -253,10 +259,13 @@ export class Simulation {
     const [isDone, endMs] = [() => isOver || this.#failure !== undefined, this.#countedMs + limitMs]
     do await scheduler.runUntilTrue(isDone, endMs - this.#countedMs)
     while (!isDone() && endMs - this.#countedMs >= 1)
-    const failure = this.#failure
+    const [failure, hasFinished] = [this.#failure, isOver]
     for (const node of this.#world.nodes) node.crash()
+    this.stuckCall = this.#guard.close()
+    await this.#guard.locks.endRun()
     if (failure !== undefined) throw failure.error
-    if (!isOver) throw new Error(`the run did not finish within ${limitMs} ms of simulated time`)
+    if (!hasFinished)
+      throw new Error(`the run did not finish within ${limitMs} ms of simulated time`)
     await running
   }
 
