@@ -200,6 +200,10 @@ const nodeImporters: readonly Permission[] = [
     why: "Node's timers and random numbers in users' simulated programs",
   },
   {
+    files: ['packages/testing/src/simulation/{call-place,run-faults}.ts'],
+    why: 'formatting paths and values for the report of a simulation',
+  },
+  {
     files: ['packages/testing/src/test-cluster/token-issuer.ts'],
     why: 'the signing key of OAuth tokens, and the file from which brokers read it',
   },

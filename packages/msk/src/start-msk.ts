@@ -68,6 +68,8 @@ export interface MskOptions {
    * Default: false.
    */
   readonly strict?: boolean | undefined
+  /** Gives clients only the APIs and features of each cluster's Kafka version. Default: false. */
+  readonly limitToVersion?: boolean | undefined
   /** Each cluster uses the first block of 200 free ports at or above this port. Default: 20000. */
   readonly brokerPort?: number | undefined
   /** A logger such as pino, winston or `console`. Default: lines of JSON on standard error. */
@@ -108,6 +110,7 @@ const optionsSchema = z.strictObject({
     .default([]),
   storeUnsupported: z.boolean().default(false),
   strict: z.boolean().default(false),
+  limitToVersion: z.boolean().default(false),
   brokerPort: z
     .int()
     .min(1_024)
@@ -153,9 +156,9 @@ export async function startMskWith(
   stack.use(await lockHome(home))
   const store = stack.use(await StateStore.open(join(home, 'msk.json')))
   const { caFile, keystore } = await ensureCertificates(home, clock.wallMs())
-  const { storeUnsupported, strict } = rest
+  const { storeUnsupported, strict, limitToVersion } = rest
   const admins = adminUsers(rest.admins, keys, secrets, log)
-  const inputs = { keystore, keysFile, admins, strict }
+  const inputs = { keystore, keysFile, admins, strict, limitToVersion }
   const objectsOf = (id: string): string => join(home, 'objects', id)
   const specOf: Services['specOf'] = (state, cluster) =>
     provisionSpecOf(state, cluster, {

@@ -111,7 +111,8 @@ describe('clusters', () => {
     [{ ClusterName: '../x' }, 'clusterName must be 1 to 64 letters'],
     [{ KafkaVersion: '9' }, 'kafkaVersion must be one of'],
     [group({ ClientSubnets: ['a', 'a'] }), 'two or three different entries'],
-    [group({ InstanceType: 'express.m7g.large' }), 'must be one of kafka.t3.small'],
+    [group({ InstanceType: 'kafka.m9.large' }), 'must be one of kafka.t3.small'],
+    [group({ InstanceType: 'express.m7g.large' }), 'three entries for Express brokers'],
     [
       group({ ConnectivityInfo: { PublicAccess: { Type: 'SERVICE_PROVIDED_EIPS' } } }),
       'public access',

@@ -57,11 +57,44 @@ test('unsupported settings are stored on request, in a format that only they nee
   await completed(api.msk, await upgrade('3.9.x'))
   const configuration = { Name: 'new', ServerProperties: Buffer.from('num.partitions=1') }
   await refused(
-    api.msk.createConfiguration({ ...configuration, KafkaVersions: ['4.2.x.kraft'] }),
+    api.msk.createConfiguration({ ...configuration, KafkaVersions: ['9.9.x.kraft'] }),
     '--store-unsupported',
   )
   await deleted(api.msk, arn)
   expect(format()).toBe(1)
+})
+
+test('Express brokers are stored, and have no storage settings', async () => {
+  const group = { InstanceType: 'express.m7g.large', ClientSubnets: ['a', 'b', 'c'] }
+  const request = {
+    NumberOfBrokerNodes: 3,
+    BrokerNodeGroupInfo: group,
+    Rebalancing: { Status: 'ACTIVE' as const },
+  }
+  const sized = { ...group, StorageInfo: { EbsStorageInfo: { VolumeSize: 10 } } }
+  await refused(created({ ...request, BrokerNodeGroupInfo: sized }), 'manages the storage')
+  const arn = await created(request)
+  await restart()
+  const cluster = await described(api.msk, arn)
+  expect(cluster).toMatchObject(request)
+  expect(cluster).not.toHaveProperty('BrokerNodeGroupInfo.StorageInfo')
+  const now = await current(api.msk, arn)
+  await refused(api.msk.updateStorage({ ...now, VolumeSizeGB: 2_000 }), 'manages the storage')
+  const resize = (TargetInstanceType: string) =>
+    api.msk.updateBrokerType({ ...now, TargetInstanceType })
+  await refused(resize('kafka.m5.large'), 'between standard and Express')
+  await completed(api.msk, await resize('express.m7g.2xlarge'))
+})
+
+test('limitToVersion passes the version to the brokers, and follows an upgrade to 4.2', async () => {
+  const arn = await created({ KafkaVersion: '3.8.x.kraft' })
+  const limit = () => fake.cluster(arn).spec?.config?.['klamm.kafka.version']
+  expect(limit()).toBeUndefined()
+  await restart({ limitToVersion: true })
+  expect(limit()).toBe('3.8.x.kraft')
+  const upgrade = { ...(await current(api.msk, arn)), TargetKafkaVersion: '4.2.x.kraft' }
+  await completed(api.msk, await api.msk.updateClusterKafkaVersion(upgrade))
+  expect(limit()).toBe('4.2.x.kraft')
 })
 
 test.for([

@@ -101,7 +101,7 @@ test('a state file that is corrupt or from a newer version is reported and left 
     const good = readFileSync(stateFile, 'utf8')
     for (const [text, message] of [
       [good.slice(0, 20), 'is not valid JSON'],
-      [good.replace('"formatVersion": 1', '"formatVersion": 3'), 'has format version 3'],
+      [good.replace('"formatVersion": 1', '"formatVersion": 99'), 'has format version 99'],
       [good.replace('"clusters": []', '"clusters": [{}]'), "is corrupt at 'clusters.0.arn'"],
     ] as const) {
       writeFileSync(stateFile, text)

@@ -10,7 +10,10 @@ import { buildApiVersionsResponse } from '../request/advertised-versions.ts'
 import { type Handler, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
-type Needs = Pick<BrokerServices, 'advertisedApis' | 'metadata' | 'clusterId' | 'brokerId'>
+type Needs = Pick<
+  BrokerServices,
+  'advertisedApis' | 'metadata' | 'clusterId' | 'brokerId' | 'versionLimit'
+>
 
 /** Valid client software names and versions (KIP-511). */
 const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
@@ -21,7 +24,7 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
   schema: ApiVersions,
   versions: [0, 5],
   readsMetadata: true,
-  handle({ advertisedApis, metadata, clusterId, brokerId }: Needs, context, request) {
+  handle({ advertisedApis, metadata, clusterId, brokerId, versionLimit }: Needs, context, request) {
     const { clientSoftwareName, clientSoftwareVersion } = request
     if (context.apiVersion >= 3) {
       if (!softwareName.test(clientSoftwareName) || !softwareName.test(clientSoftwareVersion)) {
@@ -44,9 +47,10 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
       }
     }
     const { image } = metadata
-    const connection = request.klammUnordered ? context.connection : undefined
+    const limit = versionLimit?.of(context.listener, context.clientId)
+    const connection = request.klammUnordered && !limit ? context.connection : undefined
     connection?.stopOrdering()
-    return {
+    const response = {
       ...buildApiVersionsResponse(errorCodes.NONE, advertisedApis),
       supportedFeatures: supportedFeatures
         .filter(({ minLevel }) => minLevel > 0 || context.apiVersion >= 4)
@@ -63,6 +67,7 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
         minVersionLevel: level,
       })),
     }
+    return limit?.applyTo(response) ?? response
   },
   refuse: (_request, errorCode) => buildApiVersionsResponse(errorCode, []),
 })

@@ -31,6 +31,7 @@ import type { TransactionVerifier } from '../produce/transaction-verifier.ts'
 import type { ControllerService, MetadataService } from '../quorum/quorum-services.ts'
 import type { RecordWork } from '../records/record-work.ts'
 import type { RequestContext } from '../request/handler.ts'
+import type { VersionLimit } from '../request/version-limit.ts'
 import type { Schedules } from '../schedule/schedules.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
 import type { AuditEvent } from '../security/audit/audit-events.ts'
@@ -109,6 +110,7 @@ export interface BrokerServices {
   readonly maxFetchBytes: number
   /** The supported API keys and versions, as returned by ApiVersions. */
   readonly advertisedApis: ApiVersionsResponse['apiKeys']
+  readonly versionLimit?: VersionLimit | undefined
   /**
    * Handles a request frame that was forwarded to the controller; resolves with the response frame.
    * Rejects with KafkaError NOT_CONTROLLER if this broker is not the active controller.

@@ -18,11 +18,14 @@ import {
   internalGroupConfigs,
   internalTopicConfigs,
 } from './internal-configs.ts'
+import { kafka3TopicConfigs } from './kafka-versions.ts'
 import { topicConfigs } from './topic-configs.ts'
 
 type Definitions = ReadonlyMap<string, ConfigDefinition>
 
 export const topicDefinitions: Definitions = definitionsOf(topicConfigs, internalTopicConfigs)
+
+export const kafka3TopicDefinitions: Definitions = definitionsOf(kafka3TopicConfigs)
 
 /** The configs that a broker can be started with. */
 export const staticBrokerDefinitions: Definitions = definitionsOf(

@@ -7,6 +7,7 @@ import { type ConfigDefinition, type ConfigType, isInEffect, isSecret } from './
 import {
   brokerDefinitions,
   groupDefinitions,
+  kafka3TopicDefinitions,
   staticBrokerDefinitions,
   topicDefinitions,
 } from './definitions.ts'
@@ -114,6 +115,9 @@ export function topicValue(
 ): string | undefined {
   const own = storeOverride(name, values) ?? values.get(name) ?? scheduleDefault(name, values)
   if (own !== undefined) return own
+  // Kafka 4 has replaced this config with one for each direction (KIP-937).
+  const difference = values.get('message.timestamp.difference.max.ms')
+  if (difference !== undefined && /^message\.timestamp\.\w+\.max\.ms$/.test(name)) return difference
   const definition = topicDefinitions.get(name)
   for (const synonym of definition?.synonyms ?? []) {
     const value = brokerValue(synonym, layersForTopics(synonym, layers))
@@ -127,10 +131,14 @@ export function topicEntries(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,
 ): ConfigEntry[] {
-  return describedNames(topicDefinitions, values)
+  const ofKafka3 = [...kafka3TopicDefinitions.keys()].filter(name => values.has(name))
+  return [...new Set([...describedNames(topicDefinitions, values), ...ofKafka3])]
     .sort()
     .map(name => {
-      const definition = present(topicDefinitions.get(name), 'a topic config has no definition')
+      const definition = present(
+        topicDefinitions.get(name) ?? kafka3TopicDefinitions.get(name),
+        'a topic config has no definition',
+      )
       const synonyms: ConfigSynonym[] = []
       const own = values.get(name)
       add(name, storeOverride(name, values), 'default', synonyms)

@@ -41,6 +41,7 @@ import { InterceptedRequest } from './intercepted-request.ts'
 import type { Interceptor } from './interception.ts'
 import type { PendingMetadata } from './pending-metadata.ts'
 import { maxMatchedClientIdLength, type SubjectLookup } from './request-subjects.ts'
+import type { VersionLimit } from './version-limit.ts'
 
 interface Interception {
   readonly interceptor: Interceptor
@@ -50,6 +51,7 @@ interface Interception {
 export interface DispatchOptions<Services> {
   readonly handlers: readonly Handler<Services>[]
   readonly services: Services
+  readonly versionLimit?: VersionLimit | undefined
   /** True when this broker is the active controller. */
   readonly isController: () => boolean
   /** Forwards a request frame to the active controller; resolves with the response frame's body. */
@@ -254,7 +256,7 @@ export class Dispatch<Services> {
     const header = peekRequestHeader(frame)
     const handler = this.#byKey.get(header.apiKey)
     if (handler === undefined || !isVersionServed(handler, header.apiVersion)) {
-      return this.#unsupported(header)
+      return this.#unsupported(connection, header)
     }
     const { schema } = handler
     const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
@@ -293,8 +295,14 @@ export class Dispatch<Services> {
     connection.clientId ??= keptClientId(header)
     const handler = this.#byKey.get(header.apiKey)
     const isServed = handler !== undefined && isVersionServed(handler, header.apiVersion)
-    if (!isServed || (handler.allowedCallers === 'peer' && connection.listener !== 'peer')) {
-      return Promise.resolve(this.#unsupported(header))
+    const limit = this.#options.versionLimit?.of(connection.listener, header.clientId)
+    const isHidden = limit?.allows(header.apiKey, header.apiVersion) === false
+    if (
+      !isServed ||
+      isHidden ||
+      (handler.allowedCallers === 'peer' && connection.listener !== 'peer')
+    ) {
+      return Promise.resolve(this.#unsupported(connection, header))
     }
     if (connection.listener === 'client' && handler.pacesItself !== true)
       this.#options.onRequest?.(frame.byteLength)
@@ -466,7 +474,7 @@ export class Dispatch<Services> {
    * versions, so that the client can retry (KIP-511). Any other unsupported request closes the
    * connection.
    */
-  #unsupported(header: RequestHeader): ResponseChunks {
+  #unsupported({ listener }: Connection, header: RequestHeader): ResponseChunks {
     if (header.apiKey !== ApiVersions.key) {
       throw new DecodeError(
         `API key ${header.apiKey} version ${header.apiVersion} is not supported`,
@@ -474,7 +482,13 @@ export class Dispatch<Services> {
     }
     const apiKeys = advertised(this.#options.handlers)
     const response = buildApiVersionsResponse(errorCodes.UNSUPPORTED_VERSION, apiKeys)
-    return encodeResponse(ApiVersions, 0, header.correlationId, response)
+    const limit = this.#options.versionLimit?.of(listener, header.clientId)
+    return encodeResponse(
+      ApiVersions,
+      0,
+      header.correlationId,
+      limit?.applyTo(response) ?? response,
+    )
   }
 }
 

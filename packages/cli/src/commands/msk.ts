@@ -12,7 +12,14 @@ import { stopSignal } from '../stop-signal.ts'
 interface ServeOptions
   extends Pick<
     MskOptions,
-    'port' | 'host' | 'home' | 'brokerPort' | 'logLevel' | 'storeUnsupported' | 'strict'
+    | 'port'
+    | 'host'
+    | 'home'
+    | 'brokerPort'
+    | 'logLevel'
+    | 'storeUnsupported'
+    | 'strict'
+    | 'limitToVersion'
   > {
   readonly keys?: string
   readonly secrets?: string
@@ -50,6 +57,7 @@ function serveCommand(): Command {
       'accept a KMS key, log delivery and any Kafka version; they are described but have no effect',
     )
     .option('--strict', 'refuse requests and IAM logins that Amazon MSK refuses')
+    .option('--limit-to-version', "offer only the APIs and features of a cluster's Kafka version")
     .option(
       '--broker-port <port>',
       'the lowest broker port; each cluster uses the first 200 free ports starting at this one',

@@ -6,6 +6,7 @@ import { z } from 'zod'
 import { ApiError, badRequest, quoted } from '../errors.ts'
 import { maxVolumeGiB } from '../limits.ts'
 import { account, newUuid, regionOf } from '../model/arns.ts'
+import { isExpress, managedStorage } from '../model/express.ts'
 import { absent, only, text } from '../model/settings.ts'
 import type { ClusterRecord, ScalingRecord, State } from '../model/state.ts'
 import { descending, pageOf } from './paging.ts'
@@ -130,6 +131,7 @@ function register(call: RequestContext) {
     if (cluster === undefined) {
       throw badRequest(`ResourceId must be the ARN of a cluster, got ${quoted(request.ResourceId)}`)
     }
+    if (isExpress(cluster.settings)) throw managedStorage('ResourceId')
     const before = cluster.scaling
     const { MinCapacity = before?.minCapacity, MaxCapacity = before?.maxCapacity } = request
     if (MinCapacity === undefined || MaxCapacity === undefined || MinCapacity > MaxCapacity) {

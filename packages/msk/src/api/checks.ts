@@ -3,6 +3,7 @@
 import { ConfigError } from '@klamm/base/env'
 import { checkProvision } from '@klamm/provision'
 import { badRequest, quoted } from '../errors.ts'
+import { checkExpress } from '../model/express.ts'
 import { activeOperation, currentVersionOf } from '../model/operations.ts'
 import type { ClusterRecord, State } from '../model/state.ts'
 import { checkAsMsk } from '../model/strict.ts'
@@ -40,6 +41,7 @@ export function checkVersion(cluster: ClusterRecord, given: string): void {
 export function checkOperation(call: RequestContext, state: State, cluster: ClusterRecord): void {
   const { type, target = {} } = activeOperation(cluster) ?? {}
   const changed = type === 'CREATE' ? { ...cluster.settings, kmsKeyId: cluster.kmsKeyId } : target
+  checkExpress(cluster)
   if (call.strict) checkAsMsk(cluster, call.nowMs)
   const spec = call.specOf(state, cluster)
   try {

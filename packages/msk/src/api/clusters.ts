@@ -4,6 +4,7 @@
 
 import { badRequest, quoted } from '../errors.ts'
 import { clusterResourceArn, regionOf } from '../model/arns.ts'
+import { isExpress } from '../model/express.ts'
 import { activeOperation, currentVersionOf } from '../model/operations.ts'
 import { brokerHost, brokerPort } from '../model/ports.ts'
 import { listenersOf } from '../model/settings.ts'
@@ -128,7 +129,9 @@ function provisionedOf(cluster: ClusterRecord) {
       zoneIds,
       securityGroups,
       instanceType: settings.instanceType,
-      storageInfo: { ebsStorageInfo: { volumeSize, provisionedThroughput } },
+      storageInfo: isExpress(settings)
+        ? undefined
+        : { ebsStorageInfo: { volumeSize, provisionedThroughput } },
       connectivityInfo: { publicAccess: { type: 'DISABLED' }, ...settings.connectivityInfo },
     },
     numberOfBrokerNodes: settings.numberOfBrokerNodes,
@@ -142,6 +145,7 @@ function provisionedOf(cluster: ClusterRecord) {
     openMonitoring: settings.openMonitoring,
     loggingInfo: settings.loggingInfo,
     storageMode: settings.storageMode ?? 'LOCAL',
+    rebalancing: cluster.rebalancing,
   }
 }
 

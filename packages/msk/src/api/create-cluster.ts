@@ -5,6 +5,7 @@ import { ApiError, badRequest } from '../errors.ts'
 import { maxClusters } from '../limits.ts'
 import { newArn, regionOf } from '../model/arns.ts'
 import { zoneIdsOf } from '../model/catalog.ts'
+import { isExpress, managedStorage } from '../model/express.ts'
 import { beginOperation } from '../model/operations.ts'
 import {
   absent,
@@ -12,6 +13,7 @@ import {
   connectivityInfo,
   encryptionInfo,
   monitoring,
+  rebalancing,
   settingsSchema,
   storageMode,
 } from '../model/settings.ts'
@@ -68,7 +70,7 @@ const provisioned = z.strictObject({
   configurationInfo: settings.configurationInfo,
   encryptionInfo: encryptionInfo.optional(),
   storageMode: storageMode.optional(),
-  rebalancing: absent('Express brokers'),
+  rebalancing: rebalancing.optional(),
   ...monitoring,
 })
 
@@ -128,6 +130,7 @@ function newCluster(
   const { brokerNodeGroupInfo: group, encryptionInfo, clusterName: name } = request
   const { clientBroker = 'TLS', inCluster = true } = encryptionInfo?.encryptionInTransit ?? {}
   const storage = group.storageInfo?.ebsStorageInfo
+  if (storage !== undefined && isExpress(group)) throw managedStorage('storageInfo')
   const arn = newArn('cluster', region, name, random)
   const cluster: ClusterRecord = {
     arn,
@@ -142,6 +145,7 @@ function newCluster(
     securityGroups: group.securityGroups,
     inCluster,
     kmsKeyId: encryptionInfo?.encryptionAtRest?.dataVolumeKMSKeyId,
+    rebalancing: request.rebalancing,
     settings: {
       numberOfBrokerNodes: request.numberOfBrokerNodes,
       instanceType: group.instanceType,

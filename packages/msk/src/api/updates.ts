@@ -51,7 +51,7 @@ export const updateRoutes: Routes = {
     update(
       versioned.extend({
         targetInstanceType: fields.instanceType,
-        topicReassignment: absent('Express brokers'),
+        topicReassignment: absent('reassigning topics during this update'),
       }),
       ({ targetInstanceType: instanceType }, { settings }) => {
         if (instanceType === settings.instanceType)

@@ -1,5 +1,4 @@
-// The operations that list Kafka versions. A cluster's version is only a label: all clusters run
-// the same brokers.
+// The operations that list Kafka versions.
 
 import { isDeprecated, kafkaVersions, upgradesOf } from '../model/catalog.ts'
 import { clusterOf } from '../model/state.ts'

@@ -21,20 +21,20 @@ const sizes: Readonly<Record<string, BrokerType>> = {
 
 export const brokerTypeOf: ReadonlyMap<string, BrokerType> = new Map([
   ['kafka.t3.small', 'small'],
-  ...['m5', 'm7g'].flatMap(family =>
-    Object.entries(sizes).map(([size, type]) => [`kafka.${family}.${size}`, type] as const),
+  ...['kafka.m5', 'kafka.m7g', 'express.m7g'].flatMap(family =>
+    Object.entries(sizes).map(([size, type]) => [`${family}.${size}`, type] as const),
   ),
   ['kafka.m5.24xlarge', 'xlarge'],
 ])
 
 /**
- * The Kafka versions that can be requested, oldest first. A version is only a label: clusters run
- * the same broker code whatever their version.
+ * The Kafka versions that can be requested, oldest first. Clusters run the same broker code
+ * whatever their version, which only `limitToVersion` gives an effect.
  */
 export const kafkaVersions = [
   ...['2.8.1', '3.1.1', '3.2.0', '3.3.1', '3.3.2', '3.4.0', '3.5.1', '3.6.0'],
   ...['3.7.x', '3.7.x.kraft', '3.8.x', '3.8.x.kraft', '3.9.x', '3.9.x.kraft'],
-  ...['4.0.x.kraft', '4.1.x.kraft'],
+  ...['4.0.x.kraft', '4.1.x.kraft', '4.2.x.kraft'],
 ]
 
 export function isDeprecated(version: string): boolean {

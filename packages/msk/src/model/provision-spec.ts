@@ -21,6 +21,7 @@ export interface BrokerInputs {
   readonly admins: readonly string[]
   /** Whether IAM signatures must be for the cluster's region, and queues cause a warning. */
   readonly strict: boolean
+  readonly limitToVersion: boolean
   /** The URL of the cluster's object store, which only the storage mode TIERED uses. */
   readonly objectsUrl: string
   readonly users: readonly { readonly name: string; readonly password: string }[]
@@ -82,6 +83,7 @@ export function provisionSpecOf(
       ...(superUsers !== '' && { 'super.users': superUsers }),
       ...(checksRegion && { 'sasl.iam.region': regionOf(cluster.arn) }),
       ...(inputs.strict && { 'klamm.queue.warning': queueWarning }),
+      ...(inputs.limitToVersion && { 'klamm.kafka.version': settings.kafkaVersion }),
     },
     users: listeners.includes('SCRAM') ? [...inputs.users] : [],
   }

@@ -22,7 +22,8 @@ const allowed = [
 ]
 
 /** Configs that MSK accepts for Kafka 3 but that Kafka 4 has removed. Klamm ignores them. */
-const obsolete = /^zookeeper\.|^leader\.imbalance\.per\.broker\.percentage$/
+const obsolete =
+  /^zookeeper\.|^leader\.imbalance\.per\.broker\.percentage$|^log\.message\.(?:format\.version|downconversion\.enable)$/
 
 /** Kafka 4 replaced this config with separate limits for past and future timestamps (KIP-937). */
 const timestampDifference = 'log.message.timestamp.difference.max.ms'

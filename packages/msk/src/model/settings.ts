@@ -83,6 +83,8 @@ export const connectivityInfo = z.strictObject({
   networkType: only('IPV4', 'IPv6 listeners').optional(),
 })
 
+export const rebalancing = z.strictObject({ status: z.enum(['ACTIVE', 'PAUSED']) })
+
 export const storageMode = z.enum(['LOCAL', 'TIERED'])
 
 export const provisionedThroughput = toggle

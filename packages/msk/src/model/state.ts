@@ -4,13 +4,13 @@
 
 import { z } from 'zod'
 import { badRequest, notFound, quoted } from '../errors.ts'
-import { settingsSchema } from './settings.ts'
+import { rebalancing, settingsSchema } from './settings.ts'
 
 /**
  * The latest format. A file is written in format 1 unless it needs format 2 (see `formatFor`), so
  * that release 0.2.0 can still open it.
  */
-export const formatVersion = 2
+export const formatVersion = 3
 
 const tags = z.record(z.string(), z.string())
 
@@ -73,6 +73,8 @@ const clusterSchema = z.strictObject({
   zoneIds: z.array(z.string()),
   securityGroups: z.array(z.string()).optional(),
   inCluster: z.boolean(),
+  /** Of Express brokers. It is only described. */
+  rebalancing: rebalancing.optional(),
   kmsKeyId: z.string().optional(),
   /** The current settings, not including the changes of an unfinished operation. */
   settings: settingsSchema,
@@ -106,7 +108,7 @@ const configurationSchema = z.strictObject({
 })
 
 export const stateSchema = z.strictObject({
-  formatVersion: z.literal([1, formatVersion]),
+  formatVersion: z.literal([1, 2, formatVersion]),
   clusters: z.array(clusterSchema),
   configurations: z.array(configurationSchema),
 })

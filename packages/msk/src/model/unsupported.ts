@@ -2,6 +2,7 @@
 // describe them, so that a configuration written for MSK applies unchanged.
 
 import { kafkaVersions } from './catalog.ts'
+import { isExpress } from './express.ts'
 import type { Settings } from './settings.ts'
 import type { State } from './state.ts'
 
@@ -40,10 +41,11 @@ export function unsupportedIn({ kafkaVersion, loggingInfo, kmsKeyId }: Labels): 
 }
 
 /**
- * The lowest format of msk.json that can hold the state. Format 1 has no unsupported settings and
- * no storage mode.
+ * The lowest format of msk.json that can hold the state. Format 1 has no unsupported settings,
+ * no storage mode and no Kafka 4.2. Express brokers need format 3.
  */
 export function formatFor({ clusters, configurations }: State): State['formatVersion'] {
+  if (clusters.some(({ settings }) => isExpress(settings))) return 3
   const all: (Labels & Partial<Pick<Settings, 'storageMode'>>)[] = [
     ...clusters.flatMap(({ kmsKeyId, settings, operations }) => [
       { ...settings, kmsKeyId },
@@ -51,5 +53,6 @@ export function formatFor({ clusters, configurations }: State): State['formatVer
     ]),
     ...configurations.flatMap(each => each.kafkaVersions.map(kafkaVersion => ({ kafkaVersion }))),
   ]
+  if (all.some(each => each.kafkaVersion === '4.2.x.kraft')) return 2
   return all.some(each => each.storageMode !== undefined || unsupportedIn(each).length > 0) ? 2 : 1
 }

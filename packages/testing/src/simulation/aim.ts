@@ -17,7 +17,7 @@ interface Point {
   isHit: boolean
 }
 
-/** Per run. A kill, pause or failure can cost a job one of its attempts, of which it has 5 by default. */
+/** Per run. A fault can cost a job one of its attempts, of which it has 5 by default. */
 const budget: Readonly<Record<AimedKind, number>> = { kill: 3, pause: 1, delay: 2, fail: 2 }
 /** The names of steps and jobs may contain ids, so there can be any number of points. */
 const maxPoints = 1_000

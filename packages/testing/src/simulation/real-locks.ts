@@ -1,5 +1,6 @@
 // What the runs of one `simulate` call know of locks that span several real calls. Such a lock is
-// outside the simulation, so it outlives a kill and a run. See docs/internals/design/testing.md#locks.
+// outside the simulation, so it outlives a kill and a run.
+// See docs/internals/design/testing.md#locks.
 
 import { nodeClock } from '@klamm/base/node'
 import { type Owner, runAs } from './node-globals.ts'
@@ -39,7 +40,7 @@ export class RealLocks {
     }
   }
 
-  /** Lets killed processes continue without timers and network, so that they release their locks. */
+  /** Lets killed processes continue without timers and network, to release their locks. */
   finishKilled(): void {
     for (const [resume, owner] of this.#held) {
       if (owner.isAlive()) continue

@@ -173,7 +173,7 @@ export class ReplayGuard {
       const resume = locks.hold(owner, () => resolve(started))
       const deliver = (): void => {
         if (!call.isBlocked) return void resume()
-        // The holder of the lock needs virtual time, which must not outrun a call that is just slow.
+        // The holder of the lock needs virtual time, which must not outrun a slow call.
         this.onBlocked?.()
         locks.finishKilled()
         void this.#scheduler.outside(runAs(undefined, () => nodeClock.sleep(blockedPollMs)))

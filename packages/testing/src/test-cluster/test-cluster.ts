@@ -26,6 +26,8 @@ export interface TestClusterSpec extends ClusterSpec {
   readonly from?: ClusterSnapshot | undefined
   /** Serves the control API, for tests in other processes and languages. Default: false. */
   readonly control?: boolean | ControlOptions | undefined
+  /** Gives clients only the APIs and features of this Kafka release, such as `3.8`. */
+  readonly kafkaVersion?: string | undefined
   /** Makes TCP clients authenticate with the tokens of `oauthToken`. Default: false. */
   readonly oauth?: boolean | undefined
 }
@@ -103,7 +105,9 @@ const autoCommitIntervalMs = 50
  * they are ready and the topics are seeded. Rejects with ConfigError for an invalid option.
  */
 export async function startTestCluster(spec: TestClusterSpec = {}): Promise<TestCluster> {
-  const { topics = {}, from, control, oauth = false, ...given } = spec
+  const { topics = {}, from, control, oauth = false, kafkaVersion, ...given } = spec
+  if (kafkaVersion !== undefined)
+    given.config = { ...given.config, 'klamm.kafka.version': kafkaVersion }
   const { mode = 'inline', logLevel = 'error', config } = given
   const login = oauth === false ? {} : await oauthConfig(given, { oauth, from })
   const defaults = { mode, logLevel, config: { ...testConfig, ...login, ...config } }

@@ -5,6 +5,7 @@
 
 import { problemWithSource } from '../addresses.ts'
 import type { ConfigTable } from '../definition.ts'
+import { problemWithKafkaVersion } from '../kafka-versions.ts'
 import { rejections } from '../rejections.ts'
 
 export const serverConfigs = {
@@ -23,6 +24,11 @@ export const serverConfigs = {
     type: 'boolean',
     default: 'false',
     doc: 'Whether the metadata of a topic that is being created automatically has the error LEADER_NOT_AVAILABLE, as in Kafka with ZooKeeper, instead of UNKNOWN_TOPIC_OR_PARTITION. KafkaJS retries only the former.',
+  },
+  'klamm.kafka.version': {
+    type: 'string',
+    problemWithText: problemWithKafkaVersion,
+    doc: 'For tests: clients get only the APIs and features of this Kafka release, such as 3.8.',
   },
   'klamm.queue.warning': {
     type: 'string',

@@ -9,7 +9,11 @@ import {
   problemWith,
   rejectionOf,
 } from '../../config/definition.ts'
-import { groupDefinitions, topicDefinitions } from '../../config/definitions.ts'
+import {
+  groupDefinitions,
+  kafka3TopicDefinitions,
+  topicDefinitions,
+} from '../../config/definitions.ts'
 import { type BrokerLayers, brokerValue, topicValue } from '../../config/effective.ts'
 import { changesListener, type RunningListener } from '../../config/listener-changes.ts'
 import { securityProtocols } from '../../config/listeners.ts'
@@ -62,8 +66,8 @@ export function problemWithConfigValue(
   type: ConfigResourceType,
   name: string,
   value: string,
+  definition: ConfigDefinition | undefined = configDefinition(type, name),
 ): ItemResult | undefined {
-  const definition = configDefinition(type, name)
   if (definition === undefined) return undefined
   const rejection = rejectionOf(name, definition, value)
   if (rejection !== undefined) return refused('INVALID_CONFIG', rejection)
@@ -175,11 +179,16 @@ export function problemWithGroupConfigs(
 export function problemWithTopicConfigs(
   values: ReadonlyMap<string, string>,
   layers: BrokerLayers,
+  before?: ReadonlyMap<string, string>,
 ): ItemResult | undefined {
+  const isBeforeKafka4 = Number.parseFloat(brokerValue('klamm.kafka.version', layers) ?? '') < 4
   for (const [name, value] of values) {
+    // A value from before an upgrade must not block changes of other configs.
+    const older =
+      isBeforeKafka4 || before?.get(name) === value ? kafka3TopicDefinitions.get(name) : undefined
     const problem =
-      problemWithConfigName({ type: 'topic', name: '' }, name) ??
-      problemWithConfigValue('topic', name, value)
+      (older ? undefined : problemWithConfigName({ type: 'topic', name: '' }, name)) ??
+      problemWithConfigValue('topic', name, value, older)
     if (problem !== undefined) return problem
   }
   const minLagMs = numberOf(topicValue('min.compaction.lag.ms', values, layers) ?? '0')

@@ -3,6 +3,7 @@
 import { recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { listOf } from '../../config/definition.ts'
+import { kafka3TopicDefinitions } from '../../config/definitions.ts'
 import { disownRecords } from '../autopilot/defaults.ts'
 import { storedAutopilot } from '../autopilot/stored.ts'
 import { replicaMarks } from '../autopilot/topic-policy.ts'
@@ -115,7 +116,7 @@ function conflictWith(
   if (type === 'topic' || type === 'group') {
     const problem =
       type === 'topic'
-        ? (problemWithTopicConfigs(values, layersOf(state)) ??
+        ? (problemWithTopicConfigs(values, layersOf(state), state.image.configs.of(type, name)) ??
           problemWithTierConfigs(state, name, values) ??
           problemWithSchemaConfigs(state, name, values))
         : problemWithGroupConfigs(values, state.image.configs.of(type, name), layersOf(state))
@@ -181,6 +182,10 @@ function applyConfigChange(
   values: Map<string, string>,
 ): ItemResult | undefined {
   if (value === undefined) return refused('INVALID_REQUEST', `Null value not supported: ${name}`)
+  if (resource.type === 'topic' && operation === 'set' && kafka3TopicDefinitions.has(name)) {
+    values.set(name, value)
+    return undefined // `problemWithTopicConfigs` knows whether the cluster allows it.
+  }
   const problem = problemWithConfigName(resource, name)
   if (problem !== undefined) return problem
   let next = value

@@ -5,6 +5,7 @@ import { shardPartition } from '@klamm/base'
 import { AddPartitionsToTxn } from '@klamm/protocol'
 import { handlers } from '../../apis/index.ts'
 import type { BrokerServices } from '../../apis/services.ts'
+import { kafkaVersionOf } from '../../config/kafka-versions.ts'
 import { FetchSessionCache } from '../../fetch/core/fetch-session-cache.ts'
 import { ParkedFetches } from '../../fetch/parked-fetches.ts'
 import {
@@ -31,6 +32,7 @@ import { whileLeased } from '../../request/lease-gate.ts'
 import { PendingMetadata } from '../../request/pending-metadata.ts'
 import type { SubjectLookup } from '../../request/request-subjects.ts'
 import { StartGate } from '../../request/start-gate.ts'
+import { VersionLimit } from '../../request/version-limit.ts'
 import { auditEvents } from '../../security/audit/audit-events.ts'
 import { AuditLog } from '../../security/audit/audit-log.ts'
 import { AccessControl } from '../../security/authorization/access-control.ts'
@@ -164,6 +166,7 @@ export function createDispatch(
   return new Dispatch({
     handlers,
     services,
+    versionLimit: services.versionLimit,
     isController: () => quorum.controller.isActive,
     pendingMetadata: dependencies.pendingMetadata,
     onRequest: bytes => context.pacer.noteRequest(bytes),
@@ -206,6 +209,7 @@ function createServices(
   const { env, options, sizes, memory, image, later, brokerEpoch, confirmNotFenced } = context
   const { brokerId, clusterId, config } = options
   const { clock, random } = env
+  const kafkaVersion = kafkaVersionOf(config.get('klamm.kafka.version'))
   return {
     ...services,
     audit(api, request, items) {
@@ -245,6 +249,7 @@ function createServices(
     responseMemory: listeners.responseMemory,
     staticConfigs: config,
     advertisedApis: advertised(handlers),
+    versionLimit: kafkaVersion && new VersionLimit(kafkaVersion, handlers),
     handleEnvelope: (frame, request) => later.dispatch.handleForwarded(frame, request),
   }
 }
