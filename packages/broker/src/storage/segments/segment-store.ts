@@ -36,7 +36,6 @@ export {
   type BatchInfo,
   LogTruncatedError,
   type PartitionLog,
-  type ReadResult,
   type SegmentStore,
   type SegmentStoreOptions,
   type StoredBatch,
