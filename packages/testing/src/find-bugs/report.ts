@@ -45,7 +45,7 @@ export function runText({ run, error = 'check passed', left }: Result): string {
 export function bugText({ outcome, fault, repeats, recurred }: FoundBug, result: Result): string {
   const recurrence =
     repeats === 0
-      ? 'It could not be repeated.'
+      ? 'It was not repeated: the service stayed stuck, or did not send that request again.'
       : `It recurred in ${recurred} of ${repeats} repeats.`
   return [
     `found a bug: ${headlines[outcome]}`,

@@ -89,6 +89,7 @@ export class Service implements AsyncDisposable {
 
   /** Gives unfinished work to new processes. Resolves with what they leave unfinished too. */
   async restart(): Promise<string[]> {
+    this.settings.log('work is unfinished; restarting the service')
     const run = this.#nextRun([])
     await Promise.all(this.instances.map(each => each.kill()))
     const left = await this.#settle()
