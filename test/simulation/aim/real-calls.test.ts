@@ -104,17 +104,15 @@ function locking(concurrency: number, checksFirst = true): Body {
   }
 }
 
-test.each([1, 2, 3, 4])(
-  'an undeclared lock across calls passes with a warning, from seed %i',
-  async firstSeed => {
-    const setTimer = nodeClock.setTimer.bind(nodeClock)
-    vi.spyOn(nodeClock, 'setTimer').mockImplementation((ms, fire) =>
-      setTimer(ms === 10_000 ? 1 : ms, fire),
-    )
-    await run({ firstSeed, seeds: 2 }, locking(firstSeed === 4 ? 4 : 1))
-    expect(output).toMatch(/real-calls\.test\.ts:\d+.*locks: true/)
-  },
-)
+test('an undeclared lock across calls fails the run, with its place and the option', async () => {
+  const setTimer = nodeClock.setTimer.bind(nodeClock)
+  vi.spyOn(nodeClock, 'setTimer').mockImplementation((ms, fire) =>
+    setTimer(ms === 60_000 ? 1_000 : ms, fire),
+  )
+  await expect(run({}, locking(1))).rejects.toThrow(
+    /real-calls\.test\.ts:\d+.*is stuck.*locks: true/,
+  )
+})
 
 test('with declared locks, calls wait for each other, and a duplicate is still found', async () => {
   await run({ locks: true, failReal: true }, locking(4))

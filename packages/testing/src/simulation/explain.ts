@@ -18,7 +18,7 @@ const max = { runs: 40, lines: 24, points: 10 }
 /** `rerun` injects only the given faults. Undefined if the run does not fail again as it did. */
 export async function shrunk(first: Outcome, rerun: (ids: readonly string[]) => Promise<Outcome>) {
   let smallest: Outcome | undefined
-  /** Whether further runs would block, or would not get the faults of the first. */
+  /** Whether further runs would block. */
   let isOver = false
   const tried = new Set<string>()
   // Only the first word of an error is compared, because its values change with the faults.
@@ -27,7 +27,7 @@ export async function shrunk(first: Outcome, rerun: (ids: readonly string[]) => 
     if (tried.has(`${ids}`) || tried.add(`${ids}`).size > max.runs) return false
     if (isOver) return false
     const outcome = await rerun(ids)
-    isOver = outcome.isStuck === true || first.run.plan.locks.areExpected !== first.run.hasLocks
+    isOver = outcome.isStuck === true
     if (isOver) smallest ??= first
     else if (kindOf(outcome) === kindOf(first)) smallest = outcome
     return smallest === outcome
@@ -44,7 +44,7 @@ export async function shrunk(first: Outcome, rerun: (ids: readonly string[]) => 
 }
 
 /** The faults, and the calls of handlers for the work that they struck. */
-export function storyOf({ injected, story, hasLocks }: RunFaults, seed: number): string {
+export function storyOf({ injected, story, plan }: RunFaults, seed: number): string {
   const struck = new Set(story.flatMap(({ isFault, ids }) => (isFault ? ids : [])))
   // Faults outside handlers strike no work, so tell what led up to the end of the pause or the run.
   const resumedAt = story.findLastIndex(({ text, isFault }) => isFault && text.endsWith(' resumed'))
@@ -57,7 +57,7 @@ export function storyOf({ injected, story, hasLocks }: RunFaults, seed: number):
   const lines = story.filter(isTold).map(({ text }) => text)
   if (lines.length > max.lines) lines.splice(max.lines / 2, lines.length - max.lines, '  …')
   const head = `It fails with ${injected.length} fault${injected.length === 1 ? '' : 's'}.`
-  const locks = hasLocks ? ', locks: true' : ''
+  const locks = plan.locks.areExpected ? ', locks: true' : ''
   const replay = `Replay it with the options { seed: ${seed}, replay: '${injected.join(' ')}'${locks} }`
   return [head, ...lines, replay].join('\n')
 }

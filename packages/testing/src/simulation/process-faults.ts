@@ -81,7 +81,11 @@ export class ProcessFaults {
     const { kind, share } = run.at(point, work, ranks, fits)
     if (kind === undefined) return { kind, share, resumed: undefined }
     const subject = `${where}${work ? `, for ${work.text}` : ''}${place?.() ?? ''}`
-    const tell = (what: string): void => run.tell(`${name} was ${what} ${subject}`, work, true)
+    const tell = (what: string): void => {
+      const text = `${name} was ${what} ${subject}`
+      if (this.#victim.owner.hasMadeRealCall) locks.lastFault = text
+      run.tell(text, work, true)
+    }
     if (kind === 'fail') {
       tell('given an error')
       return { kind, share, resumed: this.#fail(work) }
@@ -94,8 +98,6 @@ export class ProcessFaults {
         if (this.state === 'dead') return
         tell('killed')
         this.#victim.kill(tickMs + share * maxMs.downtime)
-        if (!isEdge && this.#victim.owner.hasMadeRealCall)
-          locks.lastKill = `${name} was killed ${subject}`
       })
       return { kind, share, resumed: isEdge ? new Promise<void>(() => {}) : this.sleep() }
     }

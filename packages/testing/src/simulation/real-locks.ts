@@ -5,8 +5,6 @@
 import { nodeClock } from '@klamm/base/node'
 import { type Owner, runAs } from './node-globals.ts'
 
-/** Each keeps the memory of its run. This is more than the connections of a usual pool. */
-const maxKeptCalls = 32
 /** Stops a killed process that makes calls in a loop without a timer. */
 const maxLateCalls = 1_000
 /** In real time: how long the end of a run waits for killed processes. */
@@ -14,12 +12,10 @@ const maxFinishMs = 5_000
 const pollMs = 5
 
 export class RealLocks {
-  /** Whether the user has declared such locks, or a call has blocked. */
-  areExpected: boolean
-  /** Whether a program has been started. Until then, a slow call is only slow. */
-  arePossible = false
-  /** The latest kill of a process that had made real calls. */
-  lastKill: string | undefined
+  /** Whether the user has declared such locks. */
+  readonly areExpected: boolean
+  /** The latest aimed fault in a process that had made real calls. */
+  lastFault: string | undefined
   /** The option `realTimeout`. */
   readonly timeoutMs: number | undefined
   /** The calls that the simulation holds up, by the function that lets each continue. */
@@ -70,6 +66,6 @@ export class RealLocks {
       do await nodeClock.sleep(pollMs)
       while (this.#lateCallCount > 0 && nodeClock.monotonicMs() < endMs)
     }
-    for (const resume of [...this.#held.keys()].slice(0, -maxKeptCalls)) this.#held.delete(resume)
+    this.#held.clear()
   }
 }

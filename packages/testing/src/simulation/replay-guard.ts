@@ -51,16 +51,15 @@ const stalledMs = 250
 /** The same, for an inner call of `real`. */
 const nestedStalledMs = 5_000
 
-/** In real time: how long a call stops virtual time where locks are expected, and elsewhere. */
+/** In real time: how long a call stops virtual time with `locks`, and else until a warning. */
 const blockedMs = 200
 const stuckMs = 10_000
 const blockedPollMs = 5
-/** The default of `realTimeout`, once a kill may have left a lock behind. */
-const afterKillMs = 60_000
+/** The default of `realTimeout`, once a fault may have left a lock behind. */
+const afterFaultMs = 60_000
 
 const stuck = 'has taken 10 s; it must not wait for a broker'
-const assumingLocks =
-  '. In case it waits for a lock, simulate continues as with the option locks: true, which injects fewer faults'
+const lockAdvice = '. If it waits for a lock that spans several calls, set the option locks: true'
 const advice = 'Await real I/O as real(() => …), and keep no reference to a timer function'
 
 export class ReplayGuard {
@@ -191,17 +190,16 @@ export class ReplayGuard {
       call.isBlocked = true
       resolve()
     }
-    const timeoutMs = locks.timeoutMs ?? (locks.lastKill === undefined ? undefined : afterKillMs)
+    const timeoutMs = locks.timeoutMs ?? (locks.lastFault === undefined ? undefined : afterFaultMs)
     const timeOut = (): void => {
       this.#failure ??= new Error(`a real() call did not end within ${timeoutMs} ms (realTimeout)`)
       block()
     }
     const notice = (): void => {
       if (!locks.areExpected) {
-        const message = `${call.name()} ${stuck}${locks.arePossible ? assumingLocks : ''}`
+        const message = `${call.name()} ${stuck}${lockAdvice}`
         process.emitWarning(message, { code: 'KLAMM_REAL_STUCK' })
       }
-      locks.areExpected ||= locks.arePossible
       if (locks.areExpected || this.#failure !== undefined) block()
     }
     const timers = timeoutMs === undefined ? [] : [nodeClock.setTimer(timeoutMs, timeOut)]
@@ -221,11 +219,11 @@ export class ReplayGuard {
     for (const timer of [...this.#calls.values()].flat()) timer.cancel()
     const call = [...this.#calls.keys()].find(({ isBlocked }) => isBlocked)
     if (call === undefined) return undefined
-    const { lastKill } = this.locks
+    const { lastFault } = this.locks
     const cause =
-      lastKill === undefined
+      lastFault === undefined
         ? 'It may wait for a broker, or for a lock that is never released'
-        : `${lastKill}, and may have kept a lock. The option locks: true prevents such kills`
+        : `${lastFault}, and may have kept a lock. The option locks: true prevents such faults`
     return `${call.name()} is stuck. ${cause}`
   }
 

@@ -71,8 +71,6 @@ export class RunFaults {
   phase: 'faults' | 'draining' | 'healed' = 'faults'
   /** The time spent waiting for programs to recover, which no time limit counts. */
   addedMs = 0
-  /** Whether locks were expected from the start of this run. */
-  readonly hasLocks: boolean
   readonly plan: RunPlan
   readonly scheduler: Scheduler
   readonly #passes = new Map<string, number>()
@@ -84,7 +82,6 @@ export class RunFaults {
 
   constructor(plan: RunPlan, scheduler: Scheduler) {
     this.plan = plan
-    this.hasLocks = plan.locks.areExpected
     this.scheduler = scheduler
   }
 

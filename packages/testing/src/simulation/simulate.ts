@@ -33,7 +33,7 @@ export interface SimulationOptions {
   readonly locks?: boolean
   /**
    * Fails the run if a `real` call takes this long in real time, in ms or as a duration. Default:
-   * `1m` with `failReal` or `locks`, or once a kill may have left a lock behind; otherwise none.
+   * `1m` with `failReal` or `locks`, or once a fault may have left a lock behind; otherwise none.
    */
   readonly realTimeout?: number | string
   /** The number of brokers. Default: 3. */
@@ -92,8 +92,7 @@ export async function simulate(
         const message = cause instanceof Error ? cause.message : String(cause)
         if (world.stuckCall)
           return { run, cause, message: `${message}\n${world.stuckCall}`, isStuck: true }
-        // Killed processes have continued in this run, so its failure proves nothing.
-        return locks.areExpected === run.hasLocks ? { run, cause, message } : await attempt(ids)
+        return { run, cause, message }
       }
     }
     const key = JSON.stringify([current, settings, config])

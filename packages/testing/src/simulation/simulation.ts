@@ -176,7 +176,6 @@ export class Simulation {
     }
     const [world, run] = [this.#world, this.#run]
     run?.addProgram()
-    this.#guard.locks.arePossible = true
     const program = new ProgramMachine({
       world,
       guard: this.#guard,
