@@ -106,8 +106,8 @@ export const backupMutations: readonly Mutation[] = [
   ),
   bug(/BAK-2|REP-16/, 'first-chunk-only', 'only the first chunk of a read is uploaded', () =>
     method(PinnedLog.prototype, 'read', original => {
-      return function (...args) {
-        const batches = original.apply(this, args)
+      return async function (...args) {
+        const batches = await original.apply(this, args)
         return { ...batches, chunks: batches.chunks.slice(0, 1) }
       }
     }),
