@@ -20,8 +20,8 @@ export interface RegroupOptions {
 }
 
 const roundPauseMs = 5_000
-/** The pause for each batch of a group. It limits the work to a few percent of a core. */
-const pauseMsPerBatch = 0.5
+/** The pause for each batch of a group: on an idle broker, and on one that is busy writing. */
+const pauseMsPerBatch = { least: 0.5, most: 5 }
 /** One round does this many steps of a log at most, so that a long one delays no other. */
 const maxSteps = 64
 /** A log is looked at again when it has grown by this many offsets. */
@@ -86,7 +86,7 @@ export class RegroupTask implements AsyncDisposable {
     endOffset: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const { clock, pacer, store, disk } = this.#options
+    const { pacer, store, disk } = this.#options
     for (let step = 0; step < maxSteps; step++) {
       await pacer.turn(signal)
       // The originals stay until their segment is reclaimed, so the files can double in size.
@@ -102,7 +102,20 @@ export class RegroupTask implements AsyncDisposable {
         return
       }
       progress.offset = offset
-      if (count > 0) await clock.sleep(Math.ceil(count * pauseMsPerBatch), signal)
+      if (count > 0) await this.#pause(count, signal)
+    }
+  }
+
+  /** Each batch that is written meanwhile adds to the pause, as if it had been copied too. */
+  async #pause(count: number, signal: AbortSignal): Promise<void> {
+    const { clock, store } = this.#options
+    const { least, most } = pauseMsPerBatch
+    const { writeCount } = store
+    for (let sleptMs = 0; ; ) {
+      const dueMs = Math.min(most * count, least * (count + store.writeCount - writeCount))
+      if (dueMs - sleptMs < 1) return
+      await clock.sleep(Math.ceil(dueMs - sleptMs), signal)
+      sleptMs = dueMs
     }
   }
 

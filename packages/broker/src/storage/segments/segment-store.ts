@@ -205,6 +205,10 @@ class Store implements SegmentStore {
     return this.#engine.reads !== undefined && this.#engine.durability !== 'memory'
   }
 
+  get writeCount(): number {
+    return this.#queue.lastItem
+  }
+
   get readCounts(): ReadCounts {
     return this.#loader.counts
   }

@@ -259,6 +259,8 @@ export interface SegmentStore {
   /** The size of the segments' contents, with the batches that are no longer in a log. */
   readonly storedBytes: number
   readonly readCounts: ReadCounts
+  /** The number of batches and other changes that were queued since the store was opened. */
+  readonly writeCount: number
   /** Whether it lasts on a disk, where the number of reads matters. */
   readonly isOnDisk: boolean
   /** Bytes appended and not yet durable. The caller uses this for backpressure. */
