@@ -34,14 +34,17 @@ test.concurrent('a consumer that is not idempotent gets a wrong result after a k
 })
 
 test.concurrent('its twin passes, and the report says what was left out', async () => {
-  const report = await search('double-charge.ts', true, { skip: ['fail:', 'lose:K', 'delay:K'] })
+  const report = await search('double-charge.ts', true, {
+    skip: ['fail:', 'lose:K', 'delay:K', 'term:K'],
+  })
   expect(report.covered).toEqual([
     'kill:DATABASE_URL INSERT INTO charges',
     'kill:Kafka OffsetCommit orders',
     'lose:DATABASE_URL INSERT INTO charges',
     'delay:DATABASE_URL INSERT INTO charges',
+    'term:DATABASE_URL INSERT INTO charges',
   ])
-  expect(report.warnings).toContain('4 single fault(s) were skipped')
+  expect(report.warnings).toContain('5 single fault(s) were skipped')
   expect(report.pairsLeft).toBeGreaterThan(0)
 })
 

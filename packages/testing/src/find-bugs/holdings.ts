@@ -25,6 +25,8 @@ export class Holdings {
   readonly transactionalIds = new Set<string>()
   /** The offsets of its last successful commit in each group. */
   readonly committed = new Map<string, string>()
+  /** The topics whose end it looked up between joining a group and fetching. */
+  readonly startsAtEnd = new Set<string>()
   /** By token. */
   readonly locks = new Map<string, BullmqLock>()
 

@@ -87,6 +87,11 @@ export class Instance implements AsyncDisposable {
     await this.#process?.ended
   }
 
+  async terminate(graceMs: number): Promise<boolean> {
+    this.#isKilled = true
+    return (await this.#process?.terminate(graceMs)) ?? true
+  }
+
   async freeze(meanwhile: () => Promise<void>): Promise<void> {
     this.#process?.signal('SIGSTOP')
     try {

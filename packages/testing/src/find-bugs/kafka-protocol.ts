@@ -158,8 +158,9 @@ const listOffsets: Reader<Schemas['ListOffsets']> = ({ topics }, { holdings, onE
   for (const { name, partitions } of topics) {
     const atEnd = partitions.filter(({ timestamp }) => timestamp === latestTimestamp)
     const where = `"${name}" partition ${atEnd.map(each => each.partitionIndex).join(', ')}`
-    if (atEnd.length > 0)
-      onEvent(`looked up the end of ${where}, as a consumer without a committed offset does`)
+    if (atEnd.length === 0) continue
+    holdings.startsAtEnd.add(name)
+    onEvent(`looked up the end of ${where}, as a consumer without a committed offset does`)
   }
   return {}
 }

@@ -3,7 +3,7 @@
 import { reject } from '@klamm/cluster/internal/faults/checks'
 
 /** In the order in which they are tried. */
-const kinds = ['kill', 'freeze', 'fail', 'lose', 'delay'] as const
+const kinds = ['kill', 'freeze', 'fail', 'lose', 'delay', 'term'] as const
 export type FaultKind = (typeof kinds)[number]
 
 export interface PlannedFault {
@@ -17,15 +17,20 @@ export interface PlannedFault {
 /** The faults of one run. */
 export type Plan = readonly PlannedFault[]
 
-/** Later rounds of a loop seldom differ from the first ones. */
-export const maxNth = 3
+/**
+ * How many requests of one name get faults. Later rounds of a loop seldom differ from the first
+ * ones, but the requests of an unknown protocol share a name without being a loop.
+ */
+export function maxNth(point: string): number {
+  return /^\S+ (encrypted )?request$/.test(point) ? 20 : 3
+}
 
 export function faultsAt(points: readonly string[], instances: number): PlannedFault[] {
   const counts = new Map<string, number>()
   const places = points.flatMap(point => {
     const nth = (counts.get(point) ?? 0) + 1
     counts.set(point, nth)
-    return nth > maxNth ? [] : [{ point, nth }]
+    return nth > maxNth(point) ? [] : [{ point, nth }]
   })
   return kinds
     .filter(kind => kind !== 'freeze' || instances > 1)

@@ -8,6 +8,8 @@ export interface ProcessGroup {
   /** Resolves with how the command ended, such as `exited with code 1`. */
   readonly ended: Promise<string>
   signal(name: NodeJS.Signals): void
+  /** Sends SIGTERM, and SIGKILL after `graceMs`. Resolves with whether the first was enough. */
+  terminate(graceMs: number): Promise<boolean>
 }
 
 export const success = 'exited with code 0'
@@ -25,7 +27,8 @@ export function startGroup(
   const { pid } = child
   if (pid === undefined) {
     const failed = new Promise<Error>(resolve => child.on('error', resolve))
-    return { ended: failed.then(error => `could not be run (${error.message})`), signal() {} }
+    const ended = failed.then(error => `could not be run (${error.message})`)
+    return { ended, signal() {}, terminate: async () => true }
   }
   child.stdin.end()
   // Its input ends however this process dies, so no signal handler is needed.
@@ -45,7 +48,10 @@ export function startGroup(
   const pipes = [child.stdout, child.stderr]
   for (const pipe of pipes) pipe.setEncoding('utf8').on('data', onOutput)
   const closed = new Promise(resolve => child.on('close', resolve))
+  let shutdown: Promise<boolean> | undefined
   const ended = new Promise(resolve => child.on('exit', resolve)).then(async () => {
+    // A shell dies of SIGTERM at once, while the service that it started still holds the pipes.
+    await shutdown
     signal('SIGKILL')
     isOver = true
     watchdog.kill('SIGKILL')
@@ -53,5 +59,18 @@ export function startGroup(
     for (const pipe of pipes) pipe.destroy()
     return child.signalCode ? `died of ${child.signalCode}` : `exited with code ${child.exitCode}`
   })
-  return { ended, signal }
+  const terminate = async (graceMs: number): Promise<boolean> => {
+    shutdown ??= waitAtMost(
+      closed.then(() => true),
+      nodeClock,
+      graceMs,
+      () => false,
+    )
+    signal('SIGTERM')
+    const isInTime = await shutdown
+    signal('SIGKILL')
+    await ended
+    return isInTime
+  }
+  return { ended, signal, terminate }
 }

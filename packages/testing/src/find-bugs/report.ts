@@ -13,6 +13,8 @@ export interface Result {
 
 const maxShownEvents = 40
 const maxShownLines = 20
+/** An error's message comes before its stack and fields, which can fill the last lines. */
+const firstLines = 5
 const maxLineLength = 300
 
 const headlines: Readonly<Record<FoundBug['outcome'], string>> = {
@@ -27,9 +29,11 @@ export function eventsOf(run: Run): string[] {
   return run.events.flatMap(({ text }) => text.split('\n'))
 }
 
-export function outputSection({ output }: Run): string[] {
+export function outputSection({ output }: Pick<Run, 'output'>): string[] {
   if (output.trim() === '') return []
-  const lines = output.trimEnd().split('\n').slice(-maxShownLines)
+  const lines = output.trimEnd().split('\n')
+  const omitted = lines.length - firstLines - maxShownLines
+  if (omitted > 1) lines.splice(firstLines, omitted, `(${omitted} more lines)`)
   return ['', "the service's last output:", ...indented(lines.map(l => l.slice(0, maxLineLength)))]
 }
 

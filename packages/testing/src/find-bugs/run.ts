@@ -1,5 +1,6 @@
 // One run: records what the service does, and injects the planned faults when their requests come.
 
+import { waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { FaultKind, Plan } from './plan.ts'
 import type { Request, Verdict } from './relay.ts'
@@ -8,6 +9,8 @@ import type { Settings } from './settings.ts'
 interface Sender {
   readonly name: string
   kill(): Promise<void>
+  /** Resolves with false if the process had to be killed. */
+  terminate(graceMs: number): Promise<boolean>
   freeze(meanwhile: () => Promise<void>): Promise<void>
 }
 
@@ -16,6 +19,8 @@ export interface RunContext {
   readonly signal: AbortSignal
   /** The points that the service also sends while it has no work. */
   readonly polling: ReadonlySet<string>
+  /** The points that the service sends for `check`, if that calls it. */
+  readonly checkPoints: ReadonlySet<string>
   /** How long a request waits before a kill, so that code which does not await it gets ahead. */
   readonly holdMs: number
   /** How long the service must send nothing to count as idle. */
@@ -27,6 +32,8 @@ export const pollMs = 50
 export const maxEvents = 1_000
 const maxOutputLength = 64 * 1024
 const delayMs = 3_000
+/** Lets a shutdown begin before the request in flight ends. */
+const shutdownLeadMs = 500
 /** An event that comes more often is a loop, and no longer counts as progress. */
 const maxRounds = 20
 /** Two faults do not explain more deliveries of one record or job. */
@@ -49,6 +56,7 @@ export class Run {
   injected = 0
   injecting = 0
   activeMs = now()
+  isChecking = false
   readonly #plan: Plan
   readonly #context: RunContext
   readonly #rounds = new Map<string, number>()
@@ -110,11 +118,12 @@ export class Run {
     request: Request,
     bytes: Buffer,
   ): Promise<Verdict> {
-    const { settings, polling } = this.#context
+    const { settings, polling, checkPoints } = this.#context
     const shown = target === 'Kafka' ? request.name : settings.redact(request.name)
     const name = shown.replaceAll(this.id, '*')
     const point = `${target} ${name}`
     if (polling.has(point) && !bytes.includes(this.id)) return { action: 'pass' }
+    if (this.isChecking && checkPoints.has(point)) return { action: 'pass' }
     const pause = request.isAcknowledgement ? 'acknowledgement' : 'other'
     this.pauses[pause] = Math.max(this.pauses[pause], this.idleMs)
     const kind = this.#faultAt(point)
@@ -159,6 +168,10 @@ export class Run {
       this.note(`FAULT: ${sender.name} was killed before its ${name} arrived, and was restarted`)
       return await sender.kill()
     }
+    if (kind === 'term') {
+      this.note(`FAULT: ${sender.name} got SIGTERM while that request was in flight`)
+      return await waitAtMost(this.#shutDown(sender), nodeClock, shutdownLeadMs)
+    }
     if (kind === 'delay') {
       this.note(`FAULT: that request was delayed for ${delayMs / 1_000} s`)
       await nodeClock.sleep(delayMs, signal)
@@ -177,6 +190,14 @@ export class Run {
       await this.#until(settings.timeoutMs, isOver)
     })
     this.note(`${sender.name} continued, and its ${name} arrived`)
+  }
+
+  async #shutDown(sender: Sender): Promise<void> {
+    const { timeoutMs } = this.#context.settings
+    this.injecting += 1
+    const how = (await sender.terminate(timeoutMs)) ? 'exited' : `was killed after ${timeoutMs} ms`
+    this.note(`${sender.name} ${how}, and was restarted`)
+    this.injecting -= 1
   }
 
   async #until(limitMs: number, isDone: () => boolean | Promise<boolean>): Promise<void> {

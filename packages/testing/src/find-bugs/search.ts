@@ -94,7 +94,17 @@ class Search {
   async #watch(): Promise<string[]> {
     const service = this.#service
     service.settings.log('running without faults')
-    this.#withoutWork = (await service.call('check'))?.replaceAll(service.run.id, '')
+    this.#withoutWork = await service.checkWithoutWork()
+    // No fault can show this, because the runs without faults commit offsets.
+    const uncommitted = service.instances.flatMap(({ holdings }) =>
+      holdings.committed.size === 0 ? [...holdings.startsAtEnd] : [],
+    )
+    for (const topic of new Set(uncommitted)) {
+      this.#warnings.push(
+        `the service seems to start at the end of "${topic}", so a crash before a partition's ` +
+          'first commit loses records; set fromBeginning or auto.offset.reset=earliest',
+      )
+    }
     for (let round = 0; round < 2; round++) {
       const result = await service.attempt([])
       if (result.error !== undefined)
@@ -165,7 +175,8 @@ class Search {
     for (const point of polling)
       if (!points.includes(point)) yield `${point} got no faults, because the idle service sends it`
     for (const [point, { length }] of Map.groupBy(points, each => each))
-      if (length > maxNth) yield `${point} came ${length} times; the first ${maxNth} got faults`
+      if (length > maxNth(point))
+        yield `${point} came ${length} times; the first ${maxNth(point)} got faults`
     if (points.length >= maxEvents) yield `only the first ${maxEvents} requests were watched`
     for (const text of ignored) yield `${text}, even while idle; runs stopped waiting for that`
   }

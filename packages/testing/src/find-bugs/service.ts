@@ -28,6 +28,7 @@ export class Service implements AsyncDisposable {
   readonly signal: AbortSignal
   readonly instances: readonly Instance[]
   readonly polling = new Set<string>()
+  readonly checkPoints = new Set<string>()
   /** Work that even the idle service leaves unfinished, so that runs cannot wait for it. */
   readonly ignored = new Set<string>()
   holdMs = 500
@@ -64,11 +65,19 @@ export class Service implements AsyncDisposable {
       if (points.indexOf(point) < i && !point.startsWith('Kafka ')) this.polling.add(point)
   }
 
+  /** Resolves with how `check` fails for an id without work, with that id removed. */
+  async checkWithoutWork(): Promise<string | undefined> {
+    const run = this.#nextRun([])
+    const error = await this.#call('check')
+    for (const point of run.points) if (!point.startsWith('Kafka ')) this.checkPoints.add(point)
+    return error?.replaceAll(run.id, '')
+  }
+
   /** Gives the service new work under the faults of `plan`. */
   async attempt(plan: Plan, patienceMs = this.settings.timeoutMs): Promise<Result> {
     const run = this.#nextRun(plan)
     for (let acts = 1; ; acts++) {
-      const error = await this.call('act')
+      const error = await this.#call('act')
       run.activeMs = now()
       if (error === undefined) break
       if (run.injected === 0 || acts === maxActs)
@@ -79,7 +88,9 @@ export class Service implements AsyncDisposable {
     for (; ; await nodeClock.sleep(recheckMs, this.signal)) {
       const left = await this.#settle()
       const { activeMs } = run
-      const error = await this.call('check')
+      run.isChecking = true
+      const error = await this.#call('check')
+      run.isChecking = false
       if (left.length > 0) return { run, error, left }
       // A check during which the service did something proves nothing.
       if (run.activeMs !== activeMs) continue
@@ -101,7 +112,7 @@ export class Service implements AsyncDisposable {
   }
 
   /** Resolves with the text of the failure, if there is one. */
-  async call(name: 'act' | 'check'): Promise<string | undefined> {
+  async #call(name: 'act' | 'check'): Promise<string | undefined> {
     const { [name]: callback, startTimeoutMs, redact } = this.settings
     const calling = (async () => await callback(this.run.id, this.cluster))().then(
       result => (name === 'check' && result === false ? 'it returned false' : undefined),

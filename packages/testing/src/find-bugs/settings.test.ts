@@ -43,3 +43,11 @@ test('the name of a pair of faults selects that pair', () => {
   expect(nameOf(pair)).toBe('kill:API GET /a/*#2 + fail:API GET /a/*')
   expect(settings({ only: nameOf(pair) }).only).toEqual(pair)
 })
+
+test.each([
+  ['SMTP request', 5],
+  ['DB encrypted request', 5],
+  ['DB INSERT INTO request', 3],
+])('of five times %s, %i get faults', (point, count) => {
+  expect(faultsAt(Array(5).fill(point), 1).at(-1)?.nth).toBe(count)
+})
