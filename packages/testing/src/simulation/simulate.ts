@@ -85,7 +85,7 @@ export async function simulate(
   for (let current = seed ?? firstSeed; current <= (seed ?? firstSeed + seeds - 1); current++) {
     const attempt = async (ids: readonly string[] | undefined): Promise<Outcome> => {
       const world = new Simulation({ ...settings, seed: current })
-      const run = world.follow({ aim, locks, realError, replay: ids }, isAimed)
+      const run = world.follow(aim, ids, isAimed, { locks, realError })
       try {
         return await world.run(body).then(() => ({ run }))
       } catch (cause) {

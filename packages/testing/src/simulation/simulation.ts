@@ -135,13 +135,18 @@ export class Simulation {
   }
 
   /** @private Call it before `run`. Without `isAimed`, the result stays empty. */
-  follow(plan: Omit<RunPlan, 'seed' | 'kinds'>, isAimed: boolean): RunFaults {
+  follow(
+    aim: RunPlan['aim'],
+    replay: RunPlan['replay'],
+    isAimed: boolean,
+    plan: Pick<RunPlan, 'locks' | 'realError'> = { locks: this.#guard.locks, realError: undefined },
+  ): RunFaults {
     const { seed, faults = faultKinds } = this.#options
     const kinds: AimedKind[] = this.#mayKillPrograms ? ['kill'] : []
     if (faults.includes('freeze')) kinds.push('pause')
     if (faults.includes('clog')) kinds.push('delay')
     if (plan.realError) kinds.push('fail')
-    const run = new RunFaults({ ...plan, seed, kinds }, this.#world.scheduler)
+    const run = new RunFaults({ ...plan, seed, kinds, aim, replay }, this.#world.scheduler)
     this.#guard.locks = plan.locks
     this.#guard.onBlocked = () => this.#run?.busy(tickMs)
     if (isAimed) this.#run = run
