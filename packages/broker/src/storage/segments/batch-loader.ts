@@ -24,7 +24,6 @@ const ignore = (): void => {}
 
 export interface LoaderOptions extends BlockReaderOptions {
   readonly pages: IndexPages
-  readonly readCacheBytes: number | undefined
 }
 
 /** A position in a log, and the bytes of the request before it. */
@@ -50,7 +49,7 @@ export class BatchLoader {
   constructor(options: LoaderOptions) {
     const { engine, clock, readCacheBytes = 32 * mebibyte } = options
     // Each load takes a thread, which a broker with little memory cannot afford.
-    const maxRunning = Math.min(4, Math.max(1, Math.ceil(readCacheBytes / mebibyte)))
+    const maxRunning = Math.min(4, Math.max(1, Math.floor(readCacheBytes / mebibyte)))
     this.#options = options
     this.#blockBytes = Math.min(blockLimits.bytes, readCacheBytes / 8)
     this.#maxLoadBytes = Math.floor(readCacheBytes / 3)
@@ -234,6 +233,7 @@ export class BatchLoader {
   /** False also for the pages of the tail, and of a small store whose reads have not waited. */
   #isPageOnDisk(chunk: IndexChunk): boolean {
     if (!chunk.isEvicted || chunk.appended(chunk.end - 1) !== undefined) return false
+    if (this.#reader.avoidsThreads) return this.allowance.isCold
     return this.allowance.isCold || !this.#options.segments.areAllRecent
   }
 
