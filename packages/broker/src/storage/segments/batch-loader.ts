@@ -24,6 +24,7 @@ const ignore = (): void => {}
 
 export interface LoaderOptions extends BlockReaderOptions {
   readonly pages: IndexPages
+  readonly readsDirectly: boolean
 }
 
 /** A position in a log, and the bytes of the request before it. */
@@ -65,6 +66,7 @@ export class BatchLoader {
 
   get isOn(): boolean {
     const { engine, clock } = this.#options
+    if (this.#options.readsDirectly) return false
     return engine.reads !== undefined && clock !== undefined && !this.#reader.isClosed
   }
 
@@ -135,6 +137,7 @@ export class BatchLoader {
 
   /** Brings a segment's leaves from a key on into the page cache. They have most index records. */
   loadLeaves(segmentId: number, sequence: number): Promise<unknown> {
+    if (!this.isOn) return Promise.resolve()
     const parts = Array.from({ length: 4 * blockLimits.reads }, (_, i) => {
       return { key: sequenceKey(sequence + i), from: 0, length: 0 }
     })

@@ -155,6 +155,7 @@ class Store implements SegmentStore {
     })
     const loader = new BatchLoader({
       ...{ engine, segments, pages, clock: options.clock, readCacheBytes: options.readCacheBytes },
+      readsDirectly: options.readsDirectly === true,
       endSequence: () => this.endSequence,
       onFailure: error => this.#queue.fail(error),
     })
