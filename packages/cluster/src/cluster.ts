@@ -224,9 +224,8 @@ export class Cluster implements AsyncDisposable {
 
   /** All brokers' metrics in Prometheus' text format. Level `topic` omits per-partition series. */
   async metrics(options?: { readonly level?: 'partition' | 'topic' }): Promise<string> {
-    const { metricsText } = await import('@klamm/node/metrics/exposition')
-    const reports = (await this.#states()).flatMap(({ report }) => report ?? [])
-    return metricsText(reports, options?.level)
+    const { scrapeText } = await import('@klamm/node/metrics/exposition')
+    return scrapeText(await this.#states(), options?.level)
   }
 
   /**

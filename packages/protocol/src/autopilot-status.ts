@@ -22,6 +22,9 @@ export interface AutopilotDecision {
   readonly reason: string
 }
 
+/** Ends the blocked action of a cluster that has shrunk. Controllers store it, so it is fixed. */
+export const shortfallText = 'expected instances store data'
+
 /** The state of the autopilot, which adapts voters and replicas as brokers come and go. */
 export interface AutopilotStatus {
   /** Sorted by id. Empty while the autopilot waits for a rolling upgrade to end. */

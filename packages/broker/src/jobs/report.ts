@@ -40,6 +40,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     overdueMs: store.kind.hasOwnWorkers ? 0 : Math.max(0, nowMs - nextDueAt),
     tooNew: summary.tooNew?.jobs ?? 0,
     workers: summary.workers.length,
+    bullmq: store.kind.hasOwnWorkers,
     stuck: stuck && { reason: stuck.reason, jobs: stuck.jobs },
     overdue: summary.overdue,
     replaced: summary.replaced,

@@ -2,11 +2,8 @@
 // stored below that level, so the clients repeat it to every broker.
 
 import type { Clock } from '@klamm/base/env'
-import {
-  type HealthNotice,
-  type LevelWait,
-  levelWaitRepeatMs,
-} from '@klamm/protocol/cluster-health'
+import { type LevelWait, levelWaitRepeatMs } from '@klamm/protocol/cluster-health'
+import type { CodedNotice } from '@klamm/protocol/health-codes'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 
 /** Further waits are left out. They have the same remedy. */
@@ -31,7 +28,7 @@ export class LevelWaits {
   }
 
   /** The texts are the same on all brokers, so that health lists each once. */
-  notices(level: number): HealthNotice[] {
+  notices(level: number): CodedNotice[] {
     this.#expire()
     const queues = new Map<string, string[]>()
     for (const wait of this.#waits.values()) {
@@ -43,7 +40,11 @@ export class LevelWaits {
       const more = names.length > maxNamedQueues ? ' and others' : ''
       const subject = `queue ${names.sort().slice(0, maxNamedQueues).join(', ')}${more}`
       const remedy = 'update all brokers, then run `klamm cluster upgrade`'
-      return { message: `${subject}: ${text}; ${remedy}`, isDegrading: false }
+      return {
+        code: 'upgrade_needed',
+        message: `${subject}: ${text}; ${remedy}`,
+        isDegrading: false,
+      }
     })
   }
 

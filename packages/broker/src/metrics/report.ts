@@ -2,7 +2,8 @@
 // Built on demand; between reports the broker only maintains counters.
 
 import type { AutopilotStatus } from '@klamm/protocol/autopilot-status'
-import type { ClockSkew, DemotedBroker, HealthNotice } from '@klamm/protocol/cluster-health'
+import type { ClockSkew, DemotedBroker } from '@klamm/protocol/cluster-health'
+import type { ReceivedNotice } from '@klamm/protocol/health-codes'
 import type { StoreSummary } from '@klamm/protocol/jobs'
 import type { SubscriptionNotices } from '@klamm/protocol/subscriptions'
 import type { MemoryReport } from './memory-refusals.ts'
@@ -90,7 +91,7 @@ export interface BrokerReport {
   /** Set if feature levels lag behind the brokers' release. */
   readonly upgradeWarning?: string | undefined
   /** Both are absent if the broker runs an earlier release. */
-  readonly notices?: readonly HealthNotice[]
+  readonly notices?: readonly ReceivedNotice[]
   readonly certificates?: readonly CertificateReport[]
   readonly quorum: QuorumReport
   /** Number of unclean elections that made this broker a leader. */
@@ -194,6 +195,7 @@ export interface JobStoreReport {
     /** The waiting jobs whose version is above that of all connected workers. */
     readonly tooNew?: number
     readonly workers: number
+    readonly bullmq?: boolean
     /** Each name's cells and their values in turns, since this broker became the leader. */
     readonly byName?: readonly (readonly [name: string, cells: readonly number[]])[]
     /** What a share partition counts too, since this broker became the leader. */

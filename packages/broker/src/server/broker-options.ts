@@ -1,7 +1,7 @@
 // The options for starting a broker.
 
 import type { Address, Clock, Network } from '@klamm/base/env'
-import type { HealthNotice } from '@klamm/protocol/cluster-health'
+import type { CodedNotice } from '@klamm/protocol/health-codes'
 import type { BackupSettings } from '../backup/core/settings.ts'
 import type { DiskPlace } from '../backup/core/writer-rules.ts'
 import type { Cleaner } from '../compaction/cleaner.ts'
@@ -79,7 +79,7 @@ export interface BrokerOptions extends StoresOptions, OptionalTuning {
     | ((stored: StoredBrokers, facts: DirectoryFacts) => Promise<void>)
     | undefined
   /** What the code that runs the broker adds to its health. */
-  readonly notices?: (() => readonly HealthNotice[]) | undefined
+  readonly notices?: (() => readonly CodedNotice[]) | undefined
   /** For the report. */
   readonly certificates?: (() => readonly CertificateReport[]) | undefined
   /** Applies if the Env has an object store. */

@@ -304,7 +304,7 @@ export class Broker implements AsyncDisposable {
       demoted: demotionReport(quorum.image, { stuckId }),
       staysReady: this.#components.demotionWatch.staysReady,
       upgradeWarning: upgradeWarning(quorum.image),
-      notices: healthNotices(this.#options, quorum.image, this.#levelWaits),
+      notices: healthNotices(this.#options, quorum.image, this.#levelWaits, this.#components.disk),
       certificates: this.#options.certificates?.() ?? [],
       ...(backups && { backup: backups.status() }),
       ...(autopilot && { autopilot: { ...autopilot, notReady: readiness.reason } }),

@@ -1,17 +1,20 @@
 // Collects what a broker adds to the health of its cluster, for its report and for DescribeCluster.
 
-import { type HealthNotice, recoveryGapConfig } from '@klamm/protocol/cluster-health'
+import { recoveryGapConfig } from '@klamm/protocol/cluster-health'
+import type { CodedNotice } from '@klamm/protocol/health-codes'
 import type { MetadataImage } from '../metadata/index.ts'
 import { klammVersion } from '../metadata/records/features.ts'
 import type { LevelWaits } from '../metrics/level-waits.ts'
+import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { BrokerOptions } from './broker-options.ts'
 
 export function healthNotices(
   { brokerId, notices }: Pick<BrokerOptions, 'brokerId' | 'notices'>,
   image: MetadataImage,
   levelWaits: LevelWaits,
-): HealthNotice[] {
-  const own = (notices?.() ?? []).map(each => ({
+  disk: Pick<DiskMonitor, 'notices'>,
+): CodedNotice[] {
+  const own = [...(notices?.() ?? []), ...disk.notices].map(each => ({
     ...each,
     message: `broker ${brokerId}: ${each.message}`,
   }))
@@ -19,8 +22,6 @@ export function healthNotices(
   const gap = image.configs.of('broker', '').get(recoveryGapConfig)
   if (!gap) return own
   const remedy = 'Restore or repeat what is missing, then run `klamm cluster accept-loss --yes`'
-  return [
-    { message: `the cluster was recovered from one disk. ${gap} ${remedy}`, isDegrading: true },
-    ...own,
-  ]
+  const message = `the cluster was recovered from one disk. ${gap} ${remedy}`
+  return [{ code: 'recovery_gap', message, isDegrading: true }, ...own]
 }

@@ -34,7 +34,7 @@ export function autopilotCommand(): Command {
             { title: 'REASON', cell: row => row.reason },
           ])
         }
-        for (const problem of autopilotProblems(autopilot)) printStatus(problem)
+        for (const { message } of autopilotProblems(autopilot)) printStatus(message)
       }),
     )
 }

@@ -25,6 +25,7 @@ import {
   type Route,
   type ServiceHealth,
   unknownHealth,
+  unknownMetrics,
 } from './member.ts'
 import { clientSockets, clusterNetwork } from './routes.ts'
 import { serviceClient } from './service-client.ts'
@@ -122,7 +123,8 @@ export class DisklessMember implements Member {
     const isReady = !this.#isClosing && (await this.#watch.obstacle(healthTimeoutMs)) === undefined
     return (
       '# HELP klamm_diskless_ready 1 if this instance without a disk can use its cluster.\n' +
-      `# TYPE klamm_diskless_ready gauge\nklamm_diskless_ready ${Number(isReady)}\n`
+      `# TYPE klamm_diskless_ready gauge\nklamm_diskless_ready ${Number(isReady)}\n` +
+      (isReady ? '' : await unknownMetrics())
     )
   }
 

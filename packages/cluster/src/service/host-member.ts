@@ -19,6 +19,7 @@ import {
   type ServiceHealth,
   type StopOptions,
   unknownHealth,
+  unknownMetrics,
 } from './member.ts'
 import { type HostOptions, OwnBroker } from './own-broker.ts'
 import { hostRoute } from './routes.ts'
@@ -132,7 +133,7 @@ export class HostMember implements Member {
   }
 
   async metrics(): Promise<string> {
-    return await ((this.#owned?.broker ?? this.#link)?.metrics() ?? '')
+    return (await (this.#owned?.broker ?? this.#link)?.metrics()) || (await unknownMetrics())
   }
 
   announceClosing(): void {

@@ -30,6 +30,11 @@ export function unknownHealth(reason: string): ServiceHealth {
   return { isLive: true, isReady: false, reasons: [reason], cluster }
 }
 
+/** The metrics of a process that reaches no broker. */
+export async function unknownMetrics(): Promise<string> {
+  return (await import('@klamm/node/metrics/health-metrics')).healthText([])
+}
+
 export interface StopOptions extends CloseLimits {
   /** When the last consumer of this process closed, on the monotonic clock. */
   readonly consumerClosedMs: number

@@ -136,9 +136,8 @@ export class OwnBroker implements BrokerView {
   }
 
   async metrics(): Promise<string> {
-    const { metricsText } = await import('@klamm/node/metrics/exposition')
-    const { report } = await this.#state()
-    return metricsText(report === undefined ? [] : [report])
+    const { scrapeText } = await import('@klamm/node/metrics/exposition')
+    return scrapeText([await this.#state()])
   }
 
   /** Lets the hand-over run while the process finishes its requests and jobs. */

@@ -1,48 +1,67 @@
 // The health warnings about a queue or one of its partitions, for brokers, the CLI and the console.
 
 import type { Replaced } from '@klamm/protocol/declarations'
+import { type Finding, type HealthCode, messagesOf } from '@klamm/protocol/health-codes'
 import {
-  type StuckReason,
+  type Stuck,
   stuckAfterMs,
   stuckInReplay,
   stuckWithoutHandler,
 } from '@klamm/protocol/job-holds'
 import type { StoreSummary } from '@klamm/protocol/jobs'
-import { describeStuck } from '../state/core/stuck-text.ts'
+import { counted } from '../state/core/counts.ts'
+import { describeOverdue, describeStuck } from '../state/core/stuck-text.ts'
 import { invalidJobProblems } from './subscriptions.ts'
 
 interface Facts
   extends Pick<
     StoreSummary,
-    'stuck' | 'unhandled' | 'held' | 'heldAfterCrash' | 'invalid' | 'replaced'
+    'stuck' | 'unhandled' | 'held' | 'heldAfterCrash' | 'invalid' | 'replaced' | 'overdue'
   > {
   readonly oldestWaitingMs: number
+  readonly counts: { readonly dead: number }
+  /** BullMQ's failed jobs are history, and no dead letters. */
+  readonly bullmq?: unknown
 }
 
-/** The reasons that a deploy can cause, beside `unhandled` and `held`. */
-const reported: readonly StuckReason[] = [
-  'no_workers',
-  'state',
-  'quorum',
-  'version',
-  'group_failing',
-]
+/** Pauses of queues and workers are intended. The rest shows as overdue jobs or a full disk. */
+const reported = ['no_workers', 'state', 'quorum', 'version', 'group_failing', 'outbox'] as const
 
-export function queueWarnings(queue: string, facts: Facts): string[] {
-  return queueProblems(facts).map(text => `queue ${queue}: ${text}`)
+export function queueWarnings(queue: string, facts: Facts): Finding[] {
+  const found = waitFindings(facts)
+  const overdue = describeOverdue({ overdue: facts.overdue })
+  if (overdue) found.push({ code: 'queue_hanging', message: `${overdue.text} ${overdue.remedy}` })
+  const dead = facts.bullmq ? 0 : facts.counts.dead - (facts.invalid?.dead ?? 0)
+  if (dead > 0) {
+    const message = `it has ${counted(dead, 'dead letter')} to redrive or discard.`
+    found.push({ code: 'dead_letters', message })
+  }
+  return found.map(({ code, message }) => ({ code, message: `queue ${queue}: ${message}` }))
 }
 
+/** Without overdue jobs and dead letters, which the console shows separately. */
 export function queueProblems(facts: Facts): string[] {
+  return messagesOf(waitFindings(facts))
+}
+
+function waitFindings(facts: Facts): Finding[] {
   const { stuck, oldestWaitingMs } = facts
   // A restart leaves a queue without workers for a moment.
   const isBrief = stuck?.reason === 'no_workers' && oldestWaitingMs < stuckAfterMs
-  const first = stuck && reported.includes(stuck.reason) && !isBrief ? stuck : undefined
-  const waits = [first, stuckWithoutHandler([facts]), stuckInReplay([facts])].flatMap(each => {
+  const reason = reported.find(each => each === stuck?.reason && !isBrief)
+  const textsOf = (each: Stuck | undefined): string[] => {
     if (each === undefined) return []
     const { text, remedy } = describeStuck(each, facts.heldAfterCrash)
-    return each.reason === 'version' ? text : `${text} ${remedy}`
-  })
-  return [...waits, ...invalidJobProblems(facts.invalid), ...replacedProblems(facts.replaced)]
+    return [each.reason === 'version' ? text : `${text} ${remedy}`]
+  }
+  const coded = (code: HealthCode, texts: string[]) => texts.map(message => ({ code, message }))
+  return [
+    ...(reason ? coded(`queue_${reason}`, textsOf(stuck)) : []),
+    ...coded('queue_no_handler', textsOf(stuckWithoutHandler([facts]))),
+    ...coded('queue_replay', textsOf(stuckInReplay([facts]))),
+    ...coded('queue_invalid_jobs', invalidJobProblems(facts.invalid)),
+    ...coded('queue_redeclared', replacedProblems(facts.replaced)),
+  ]
 }
 
 function replacedProblems(replaced: Replaced | undefined): string[] {

@@ -1,8 +1,8 @@
 // Reads the health warnings about one queue, and about its subscription, through the client.
 
 import { type ClientCore, describeSubscription, QueueInspector } from '@klamm/client/internal'
+import { messagesOf } from '@klamm/protocol/health-codes'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
-import { counted } from '../state/core/counts.ts'
 import { orError } from '../state/or-error.ts'
 import { queueWarnings } from './queue-warnings.ts'
 import { subscriptionProblems } from './subscriptions.ts'
@@ -18,10 +18,7 @@ export async function readQueueWarnings(
   const summary = await queue.summary()
   const nowMs = core.env.clock.wallMs()
   const oldestWaitingMs = nowMs - (summary.oldestWaitingAt ?? nowMs)
-  warnings.push(...queueWarnings(name, { ...summary, oldestWaitingMs }))
-  const dead = summary.bullmq ? 0 : summary.counts.dead - (summary.invalid?.dead ?? 0)
-  if (dead > 0)
-    warnings.push(`queue ${name}: it has ${counted(dead, 'dead letter')} to redrive or discard.`)
+  warnings.push(...messagesOf(queueWarnings(name, { ...summary, oldestWaitingMs })))
   const named = parseSubscriptionQueue(name)
   if (named === undefined) return
   const subscription = await orError(describeSubscription(core, named.topic, named.name))

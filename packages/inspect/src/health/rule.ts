@@ -1,14 +1,19 @@
 // The one rule for the health of a cluster. A broker's `/healthz`, `health()`, the console and
 // `klamm cluster health` collect their facts differently, and all judge them here.
 
-import type { AutopilotStatus } from '@klamm/protocol/autopilot-status'
+import { type AutopilotStatus, shortfallText } from '@klamm/protocol/autopilot-status'
 import {
   type ClockSkew,
   clockProblem,
   type DemotedBroker,
   demotionProblem,
-  type HealthNotice,
 } from '@klamm/protocol/cluster-health'
+import {
+  type Finding,
+  type HealthCode,
+  messagesOf,
+  type ReceivedNotice,
+} from '@klamm/protocol/health-codes'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import type { PartitionProblem } from '@klamm/protocol/replica-health'
 
@@ -29,7 +34,7 @@ export interface HealthFacts {
   /** Undefined without a backup. */
   readonly backup?: BackupFacts | undefined
   /** Of all brokers. Default: none. */
-  readonly notices?: readonly HealthNotice[] | undefined
+  readonly notices?: readonly ReceivedNotice[] | undefined
 }
 
 export interface BackupFacts {
@@ -87,10 +92,28 @@ export type HealthProblem =
   | 'notice'
   | 'restart'
 
-export interface HealthReason {
+/** The code of a reason that has no more specific one. */
+const usualCodes: Readonly<Record<HealthProblem, HealthCode>> = {
+  offline: 'offline_partitions',
+  underMinIsr: 'under_min_isr',
+  lost: 'lost_partitions',
+  underReplicated: 'under_replicated',
+  fewReplicas: 'too_few_replicas',
+  controller: 'no_controller',
+  broker: 'broker_down',
+  diskFull: 'disk_full',
+  diskLow: 'disk_low',
+  clock: 'wrong_clock',
+  demoted: 'slow_broker',
+  autopilot: 'autopilot_blocked',
+  backup: 'backup_stale',
+  notice: 'other',
+  restart: 'other',
+}
+
+export interface HealthReason extends Finding {
   readonly problem: HealthProblem
   readonly severity: 'degraded' | 'unavailable'
-  readonly message: string
   /** Some of the affected partitions, each as `topic-partition`. */
   readonly examples: readonly string[]
 }
@@ -117,18 +140,24 @@ export function healthOf(facts: HealthFacts, wording = usualWording): Health {
   const { controller, brokers: all, partitions, clockSkews = [], autopilot, backup } = facts
   const brokers = all.filter(each => each.trouble !== undefined || !isSpare(each, autopilot))
   const reasons: HealthReason[] = []
-  const add = (problem: HealthProblem, message: string, examples: readonly string[] = []): void => {
-    reasons.push({
-      problem,
-      severity: severe.has(problem) ? 'unavailable' : 'degraded',
-      message,
-      examples,
-    })
+  const add = (
+    problem: HealthProblem,
+    message: string,
+    code = usualCodes[problem],
+    examples: readonly string[] = [],
+  ): void => {
+    const severity = severe.has(problem) ? 'unavailable' : 'degraded'
+    reasons.push({ problem, code, severity, message, examples })
   }
   const addPartitions = (problem: PartitionProblem, what: string, remedy = ''): void => {
     const found = partitions[problem]
     if (found !== undefined && found.count > 0)
-      add(problem, `${what}: ${listed(found)}${queuesIn(found)}${remedy}`, found.examples)
+      add(
+        problem,
+        `${what}: ${listed(found)}${queuesIn(found)}${remedy}`,
+        undefined,
+        found.examples,
+      )
   }
   if (controller === 'none') add('controller', wording.noController(facts.noController))
   addPartitions('offline', 'without a leader')
@@ -158,33 +187,41 @@ export function healthOf(facts: HealthFacts, wording = usualWording): Health {
     "fewer replicas than the cluster's default",
     `; ${autopilot?.brokers.length ? remedies.autopilot : remedies.fewReplicas}`,
   )
-  for (const message of autopilotProblems(autopilot)) add('autopilot', message)
+  for (const { message, code } of autopilotProblems(autopilot)) add('autopilot', message, code)
   const stale = backup && backupProblem(backup)
   if (stale !== undefined) add('backup', stale)
-  if (backup?.damage) add('backup', `the verification of the backup has failed: ${backup.damage}`)
-  if (backup?.refusedCopy) add('backup', backup.refusedCopy)
+  if (backup?.damage)
+    add('backup', `the verification of the backup has failed: ${backup.damage}`, 'backup_damaged')
+  if (backup?.refusedCopy) add('backup', backup.refusedCopy, 'second_cluster')
   if (backup?.incomplete)
-    add('backup', `the newest restore point is incomplete: ${backup.incomplete}`)
-  for (const { message, preventsRestart } of distinct(facts.notices, true))
-    add(preventsRestart ? 'restart' : 'notice', message)
+    add(
+      'backup',
+      `the newest restore point is incomplete: ${backup.incomplete}`,
+      'backup_incomplete',
+    )
+  for (const { message, preventsRestart, code } of distinct(facts.notices, true))
+    add(preventsRestart ? 'restart' : 'notice', message, code)
   return { status: reasons[0]?.severity ?? 'healthy', reasons }
 }
 
-/** What needs attention, but leaves the status as it is. */
-export function warningsOf({
-  upgradeWarning,
-  notices,
-}: Pick<HealthFacts, 'notices'> & {
+interface WarningFacts extends Pick<HealthFacts, 'notices'> {
   readonly upgradeWarning?: string | null | undefined
-}): string[] {
+}
+
+/** What needs attention, but leaves the status as it is. */
+export function warningFindings({ upgradeWarning, notices }: WarningFacts): Finding[] {
   return [
-    ...(upgradeWarning ? [upgradeWarning] : []),
-    ...distinct(notices, false).map(({ message }) => message),
+    ...(upgradeWarning ? [{ code: 'upgrade_unfinished', message: upgradeWarning } as const] : []),
+    ...distinct(notices, false).map(({ code = 'other', message }) => ({ code, message })),
   ]
 }
 
+export function warningsOf(facts: WarningFacts): string[] {
+  return messagesOf(warningFindings(facts))
+}
+
 /** Several brokers may have the same notice. */
-function distinct(notices: HealthFacts['notices'], isDegrading: boolean): HealthNotice[] {
+function distinct(notices: HealthFacts['notices'], isDegrading: boolean): ReceivedNotice[] {
   const wanted = notices?.filter(each => each.isDegrading === isDegrading)
   return [...new Map(wanted?.map(each => [each.message, each])).values()]
 }
@@ -207,19 +244,21 @@ function isSpare({ brokerId }: BrokerFacts, autopilot: AutopilotStatus | undefin
 }
 
 /** What the autopilot has yet to do for the cluster to be redundant, or cannot do. */
-export function autopilotProblems(autopilot: AutopilotStatus | undefined): string[] {
+export function autopilotProblems(autopilot: AutopilotStatus | undefined): Finding[] {
   if (autopilot === undefined) return []
   const { awaitedBrokers, brokers, blocked } = autopilot
   const needed = brokers.filter(({ isNeeded }) => isNeeded).map(({ brokerId }) => brokerId)
-  return [
-    ...(awaitedBrokers > 0
-      ? [`the new cluster creates topics once ${awaitedBrokers} brokers serve`]
-      : []),
-    ...(needed.length > 0
-      ? [`the autopilot is restoring redundancy on broker ${needed.join(', ')}`]
-      : []),
-    ...blocked.map(({ action, reason }) => `${action}: ${reason}`),
-  ]
+  const found: Finding[] = []
+  const add = (code: HealthCode, message: string): void => void found.push({ code, message })
+  if (awaitedBrokers > 0)
+    add('autopilot_busy', `the new cluster creates topics once ${awaitedBrokers} brokers serve`)
+  if (needed.length > 0)
+    add('autopilot_busy', `the autopilot is restoring redundancy on broker ${needed.join(', ')}`)
+  for (const { action, reason } of blocked) {
+    const code = action.endsWith(shortfallText) ? 'instances_missing' : 'autopilot_blocked'
+    add(code, `${action}: ${reason}`)
+  }
+  return found
 }
 
 const severe: ReadonlySet<HealthProblem> = new Set([

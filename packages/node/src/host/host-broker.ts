@@ -18,7 +18,7 @@ import {
   type ProbePeers,
 } from '@klamm/broker'
 import { tuningOf } from '@klamm/broker/config'
-import type { HealthNotice } from '@klamm/protocol/cluster-health'
+import type { CodedNotice } from '@klamm/protocol/health-codes'
 import type { BackupOptions } from '../config/backup-option.ts'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isUnused } from '../directory/first-start.ts'
@@ -463,10 +463,12 @@ async function membershipOf(
 
 /** The command line and the console learn of the host's warning through its broker. */
 function withWarning(
-  notices: readonly HealthNotice[],
+  notices: readonly CodedNotice[],
   message: string | undefined,
-): readonly HealthNotice[] {
-  return message === undefined ? notices : [...notices, { message, isDegrading: true }]
+): readonly CodedNotice[] {
+  return message === undefined
+    ? notices
+    : [...notices, { code: 'second_cluster', message, isDegrading: true }]
 }
 
 function proberOf(settings: BrokerSettings, { clusterId }: Place, sockets: Network): ProbePeers {

@@ -3,6 +3,8 @@
 import { AggregatorRegistry, collectDefaultMetrics, Registry } from 'prom-client'
 import { brokerMetrics } from './broker-metrics.ts'
 import { exporterMetrics } from './exporter-metrics.ts'
+import type { NodeState } from './health.ts'
+import { healthText } from './health-metrics.ts'
 import { memoryMetrics } from './memory-metrics.ts'
 import type { Metrics, Sample } from './metric.ts'
 import type { NodeReport } from './node-report.ts'
@@ -38,6 +40,11 @@ let processRegistry: Registry | undefined
 
 /** The level of detail. `topic` omits the per-partition series, which are most of the output. */
 export type Level = 'partition' | 'topic'
+
+export async function scrapeText(states: readonly NodeState[], level?: Level): Promise<string> {
+  const reports = states.flatMap(({ report }) => report ?? [])
+  return (await metricsText(reports, level)) + healthText(states)
+}
 
 export async function metricsText(
   reports: readonly NodeReport[],

@@ -1,9 +1,16 @@
 // Derives the health of a cluster, with readable reasons, from the brokers' reports.
 
 import { queueWarnings } from '@klamm/inspect/health/queue-warnings'
-import { type BrokerFacts, healthOf, listed, warningsOf } from '@klamm/inspect/health/rule'
-import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
+import {
+  type BrokerFacts,
+  type HealthReason,
+  healthOf,
+  listed,
+  warningFindings,
+} from '@klamm/inspect/health/rule'
+import { subscriptionFindings } from '@klamm/inspect/health/subscriptions'
 import { demotionProblem } from '@klamm/protocol/cluster-health'
+import { type Finding, type HealthCode, messagesOf } from '@klamm/protocol/health-codes'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import type { NodeReport } from './node-report.ts'
 
@@ -13,9 +20,9 @@ export interface NodeState {
   readonly report: NodeReport | undefined
   /** Why the broker is down, if its supervisor knows. */
   readonly trouble?: string | undefined
-  /** A problem of the cluster that only this broker may know of. */
+  /** That this broker has met a second cluster, or a copy of a disk. */
   readonly warning?: string | undefined
-  /** Like `warning`, but the cluster stays healthy. */
+  /** That its private port is open to other users. The cluster stays healthy. */
   readonly minorWarning?: string | undefined
   /** Why a single instance refuses clients although its broker runs. */
   readonly refusal?: string | undefined
@@ -59,42 +66,68 @@ export function brokerName(brokerId: number): string {
  * application stays ready while its broker is demoted.
  */
 export function brokerHealth(state: NodeState): BrokerHealth {
-  const { brokerId, report, trouble, refusal, hasApplication } = state
-  if (refusal !== undefined) return { brokerId, reasons: [refusal] }
-  if (report === undefined) return { brokerId, reasons: [trouble ?? 'it does not respond'] }
-  const reasons: string[] = []
-  if (!report.isRegistered) reasons.push('the controller has not registered it')
-  else if (!report.isServing) reasons.push('the controller has not unfenced it yet')
-  if (report.noController !== undefined) reasons.push(report.noController)
+  return { brokerId: state.brokerId, reasons: messagesOf(readinessFindings(state)) }
+}
+
+export function readinessFindings(state: NodeState): Finding[] {
+  const { report, trouble, refusal, hasApplication } = state
+  if (refusal !== undefined) return [{ code: 'refusing_clients', message: refusal }]
+  if (report === undefined)
+    return [{ code: 'no_broker', message: trouble ?? 'it does not respond' }]
+  const reasons: Finding[] = []
+  const add = (code: HealthCode, message: string): void => void reasons.push({ code, message })
+  if (!report.isRegistered) add('not_serving', 'the controller has not registered it')
+  else if (!report.isServing) add('not_serving', 'the controller has not unfenced it yet')
+  if (report.noController !== undefined) add('no_controller', report.noController)
   const { autopilot } = report
-  if (report.isServing && autopilot?.notReady !== undefined) reasons.push(autopilot.notReady)
+  if (report.isServing && autopilot?.notReady !== undefined)
+    add('awaiting_data', autopilot.notReady)
   // The autopilot knows which new replicas are urgent. The others only even out the load.
   const isPiloted = autopilot !== undefined && autopilot.brokers.length > 0
   const behind = report.replicas.filter(each => !each.isInSync && !(isPiloted && each.isBeingAdded))
   if (behind.length > 0 && !(hasApplication && report.staysReady)) {
     const demotion = report.demoted?.find(each => each.brokerId === report.brokerId)
-    if (demotion !== undefined) reasons.push(demotionProblem(demotion))
+    if (demotion !== undefined) add('slow_broker', demotionProblem(demotion))
     // The user's own topics come before internal ones.
     behind.sort((a, b) => Number(a.topic.startsWith('__')) - Number(b.topic.startsWith('__')))
     const names = behind.slice(0, 5).map(({ topic, partition }) => `${topic}-${partition}`)
-    reasons.push(`not in sync: ${listed({ count: behind.length, examples: names })}`)
+    add('under_replicated', `not in sync: ${listed({ count: behind.length, examples: names })}`)
   }
-  return { brokerId, reasons }
+  return reasons
+}
+
+type Reason = Finding & Pick<HealthReason, 'severity'>
+
+/** `ClusterHealth` with codes. The sentences and the metrics are both made from it. */
+interface Verdict extends Omit<ClusterHealth, 'reasons' | 'warnings'> {
+  readonly reasons: readonly Reason[]
+  readonly warnings: readonly Finding[]
+}
+
+export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
+  const { status, reasons, warnings, ...rest } = clusterVerdict(states)
+  const minor = warnings.length > 0 && { warnings: messagesOf(warnings) }
+  return { status, reasons: messagesOf(reasons), ...minor, ...rest }
+}
+
+function unavailable(code: HealthCode, messages: readonly string[]): Verdict {
+  const reasons = messages.map((message): Reason => ({ code, message, severity: 'unavailable' }))
+  return { status: 'unavailable', reasons, warnings: [] }
 }
 
 /** Uses the report of the broker with the most recent metadata. */
-export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
+export function clusterVerdict(states: readonly NodeState[]): Verdict {
   const refusals = states.flatMap(({ brokerId, refusal }) =>
     refusal ? `${brokerName(brokerId)} refuses clients: ${refusal}` : [],
   )
-  if (refusals.length > 0) return { status: 'unavailable', reasons: refusals }
+  if (refusals.length > 0) return unavailable('refusing_clients', refusals)
   const reports = states.flatMap(({ report }) => report ?? [])
   const latest = reports.toSorted((a, b) => b.cluster.metadataOffset - a.cluster.metadataOffset)[0]
   if (latest === undefined) {
     const troubles = states.flatMap(({ brokerId, trouble }) =>
       trouble ? `${brokerName(brokerId)}: ${trouble}` : [],
     )
-    return { status: 'unavailable', reasons: ['no broker responds', ...troubles] }
+    return unavailable('no_broker', ['no broker responds', ...troubles])
   }
   const isServing = new Map(latest.cluster.brokers.map(each => [each.brokerId, each.isServing]))
   const own = new Map(states.map(state => [state.brokerId, state]))
@@ -113,21 +146,25 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   const backups = reports.flatMap(each => each.backup ?? []).sort((a, b) => a.ageMs - b.ageMs)
   const backup = backups.find(({ pointMs }) => pointMs !== undefined) ?? backups.at(-1)
   const facts = { controller, brokers, partitions, autopilot, clockSkews, demoted, backup } as const
-  const warnings = states.flatMap(({ warning }) => warning ?? [])
+  const warnings = states.flatMap(({ warning: message }): Reason | [] =>
+    message ? { code: 'second_cluster', message, severity: 'degraded' } : [],
+  )
   // An open broker repeats its host's warning, for clients.
   const notices = reports
     .flatMap(each => each.notices ?? [])
-    .filter(({ message }) => !warnings.some(each => message.endsWith(each)))
+    .filter(({ message }) => !warnings.some(each => message.endsWith(each.message)))
   const { status, reasons } = healthOf({ ...facts, notices, noController: latest.noController })
   const minor = [
-    warningsOf({ ...latest, notices }),
+    warningFindings({ ...latest, notices }),
     ...reports.map(storeWarnings),
-    states.flatMap(({ minorWarning }) => minorWarning ?? []),
+    states.flatMap(({ minorWarning: message }): Finding | [] =>
+      message ? { code: 'open_port', message } : [],
+    ),
   ].flat()
   return {
     status: status === 'healthy' && warnings.length > 0 ? 'degraded' : status,
-    reasons: [...reasons.map(({ message }) => message), ...warnings],
-    ...(minor.length > 0 && { warnings: minor }),
+    reasons: [...reasons, ...warnings],
+    warnings: minor,
     ...(backup && {
       backupVerifiedMs: Math.max(...backups.map(each => each.verifiedMs ?? 0)) || null,
     }),
@@ -135,13 +172,16 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
 }
 
 /** Of the queues and subscriptions that this broker leads. */
-function storeWarnings({ jobStores = [] }: NodeReport): string[] {
+function storeWarnings({ jobStores = [] }: NodeReport): Finding[] {
   return jobStores.flatMap(({ topic, jobs }) => {
     if (jobs === undefined) return []
     const [name, { subscription, workers }] = [queueNameOf(topic), jobs]
     const problems = subscription
-      ? subscriptionProblems({ ...subscription, workers }, subscription.nowMs)
+      ? subscriptionFindings({ ...subscription, workers }, subscription.nowMs)
       : []
-    return [...problems.map(text => `subscription ${name}: ${text}`), ...queueWarnings(name, jobs)]
+    return [
+      ...problems.map(each => ({ ...each, message: `subscription ${name}: ${each.message}` })),
+      ...queueWarnings(name, jobs),
+    ]
   })
 }

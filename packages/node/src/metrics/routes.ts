@@ -67,10 +67,9 @@ async function ofBrokers(
   switch (pathname) {
     case '/metrics': {
       // Imported lazily, so that the metrics code is loaded only by the first scrape.
-      const { contentType, metricsText } = await import('./exposition.ts')
-      const reports = (await states()).flatMap(({ report }) => report ?? [])
+      const { contentType, scrapeText } = await import('./exposition.ts')
       const level = searchParams.get('level') === 'topic' ? 'topic' : 'partition'
-      return { status: 200, type: contentType, body: await metricsText(reports, level) }
+      return { status: 200, type: contentType, body: await scrapeText(await states(), level) }
     }
     case '/readyz':
       return readiness((await states()).map(brokerHealth), searchParams.has('verbose'))

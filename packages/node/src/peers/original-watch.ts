@@ -11,7 +11,7 @@ import {
   type Logger,
 } from '@klamm/base/env'
 import type { DirectoryFacts, StoredBrokers } from '@klamm/broker'
-import type { HealthNotice } from '@klamm/protocol/cluster-health'
+import type { CodedNotice } from '@klamm/protocol/health-codes'
 import { greet, roundMs } from './fence-watch.ts'
 import { peerAddressOf } from './guest-replies.ts'
 import type { Greeting } from './handshake.ts'
@@ -98,17 +98,17 @@ export class OriginalWatch {
     await this.#save()
   }
 
-  readonly notices = (): HealthNotice[] =>
+  readonly notices = (): CodedNotice[] =>
     this.#moves.flatMap(move => {
       // Nothing runs there now, but the original may return.
       if (this.#answers.get(move) === 'refused') return []
       const where = `its former address ${addressText(move.from)}`
       if (this.#answers.get(move) === 'contested') {
         const message = `another instance with its id runs at ${where}, so one data directory is a copy of the other, and jobs may run twice; stop one of the two clusters`
-        return { message, isDegrading: true }
+        return { code: 'second_cluster', message, isDegrading: true }
       }
       const message = `${where} does not respond, so it is unknown whether its data directory has moved, or is a copy whose jobs also run there; the check goes on`
-      return { message, isDegrading: this.#ageMs(move) < timesMs.degraded }
+      return { code: 'possible_copy', message, isDegrading: this.#ageMs(move) < timesMs.degraded }
     })
 
   /** Resolves when nothing is left to check. Rejects with ConfigError if the disk is a copy. */

@@ -1,6 +1,7 @@
 // How many data brokers the cluster should have, so that health can report one that has shrunk
 // although no broker was told to leave.
 
+import { shortfallText } from '@klamm/protocol/autopilot-status'
 import type { AutopilotConfig } from '../../config/autopilot-config.ts'
 import type { Members } from './members.ts'
 import type { Decision, Roles } from './stored.ts'
@@ -21,7 +22,7 @@ export function expectedSize(
 
 export function shortfallOf(expected: number, data: readonly number[]): Decision[] {
   if (data.length >= expected) return []
-  const action = `only ${data.length} of ${expected} expected instances store data`
+  const action = `only ${data.length} of ${expected} ${shortfallText}`
   const remedy = 'start instances in their place, or lower `expect`'
   return [{ action, reason: `the others have gone without leaving; ${remedy}` }]
 }

@@ -17,6 +17,7 @@ import type { StartGate } from '../../request/start-gate.ts'
 import type { AuditLog } from '../../security/audit/audit-log.ts'
 import type { AccessControl } from '../../security/authorization/access-control.ts'
 import type { SizeLimits } from '../../size-limits.ts'
+import type { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
 import type { BrokerOptions, BrokerTimes } from '../broker-options.ts'
 
 /** Broker state and callbacks that are passed to each of its components. */
@@ -54,6 +55,7 @@ export interface WiringContext extends BrokerContext {
   readonly later: {
     readonly partitions: PartitionManager
     readonly jobStores: { readonly rewriteBytes: number }
+    readonly disk: Pick<DiskMonitor, 'notices'>
     readonly quorum: Quorum
     readonly peerMonitor: Pick<PeerMonitor, 'receive' | 'observe'>
     readonly listeners: { closeClients(): Promise<void> }

@@ -2,11 +2,13 @@
 // pause an append because of the disk. The rules for low free space are in disk-space.ts.
 
 import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
+import type { CodedNotice } from '@klamm/protocol/health-codes'
 import type { SegmentStore } from '../segments/segment-store.ts'
 import {
   type Appender,
   clientReserveBytes,
   DiskSpace,
+  fillingProblem,
   leavesRoom,
   maxReserveShare,
   mebibytes,
@@ -65,6 +67,12 @@ export class DiskMonitor implements AsyncDisposable {
   /** Whether client appends are rejected for lack of disk space. */
   get isFull(): boolean {
     return this.#space.isRefused('client')
+  }
+
+  /** For health, which has a reason of its own for a full disk. */
+  get notices(): CodedNotice[] {
+    const message = !this.isFull && fillingProblem(this.#freeBytes, this.#clientReserveBytes)
+    return message ? [{ code: 'disk_filling', message, isDegrading: false }] : []
   }
 
   /** Whether clients are refused, and `rewriteBytes` still fit. */

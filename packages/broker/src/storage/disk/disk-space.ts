@@ -82,6 +82,19 @@ export function clientReserveBytes(reserveBytes: number, rewriteBytes: number): 
   return Math.max(reserveBytes, reserveFractions.follower * reserveBytes + rewriteBytes)
 }
 
+/**
+ * The warning before clients are refused. A share of the volume would not do as the limit: the
+ * reserve grows with the stored jobs, which therefore fill a disk that is half free.
+ */
+export function fillingProblem(freeBytes: number, clientReserve: number): string | undefined {
+  if (freeBytes >= 2 * clientReserve) return undefined
+  return (
+    `its disk is filling up: ${mebibytes(freeBytes)} are free, and all queues and topics refuse ` +
+    `writes below ${mebibytes(clientReserve)}, a reserve that grows with the stored jobs; add ` +
+    'space, or remove jobs or records'
+  )
+}
+
 /** Whether coordinators are still accepted after `bytes` more have been written. */
 export function leavesRoom(freeBytes: number, reserveBytes: number, bytes: number): boolean {
   return freeBytes - bytes >= Math.max(minFreeBytes, reserveFractions.coordinator * reserveBytes)

@@ -4,7 +4,7 @@
 import type { X509Certificate } from 'node:crypto'
 import type { CertificateReport } from '@klamm/broker'
 import { peerListener } from '@klamm/broker/config'
-import type { HealthNotice } from '@klamm/protocol/cluster-health'
+import type { CodedNotice } from '@klamm/protocol/health-codes'
 
 /** What one broker has loaded last, by listener. */
 export type LoadedCertificates = Map<string, readonly CertificateReport[]>
@@ -83,16 +83,17 @@ const names = { own: 'certificate', issuer: 'CA certificate', trusted: 'trusted 
 export function expiryNotices(
   certificates: readonly CertificateReport[],
   wallMs: number,
-): HealthNotice[] {
+): CodedNotice[] {
   return certificates.flatMap(({ listener, role, subject, validFromMs, validToMs, warnFromMs }) => {
     const notice = (
       state: string,
       atMs: number,
       advice: string,
       isDegrading: boolean,
-    ): HealthNotice => {
+    ): CodedNotice => {
       const what = `the ${names[role]} "${subject}" of listener ${listener}`
       return {
+        code: isDegrading ? 'certificate_invalid' : 'certificate_expiring',
         message: `${what} ${state} ${new Date(atMs).toISOString()}; ${advice}`,
         isDegrading,
         preventsRestart: isDegrading && listener === peerListener,
