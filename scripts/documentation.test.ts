@@ -15,7 +15,9 @@ import { resolveOptions } from '../packages/client/src/options.ts'
 import { resolveProducerOptions } from '../packages/client/src/producer/resolve-options.ts'
 import { resolveShareOptions } from '../packages/client/src/share/share-options.ts'
 import { checkSpec } from '../packages/cluster/src/spec.ts'
-import { metrics } from '../packages/node/src/metrics/exposition.ts'
+import { metrics as brokerMetrics } from '../packages/node/src/metrics/exposition.ts'
+import { healthMetrics } from '../packages/node/src/metrics/health-metrics.ts'
+import { healthCodes } from '../packages/protocol/src/health-codes.ts'
 import { readFile } from './repository.ts'
 
 /** The rows of the table under `heading`, as trimmed cells, without the two header rows. */
@@ -194,6 +196,16 @@ test('the reference lists every diagnostics channel with its fields', () => {
   const rows = table('reference/metrics', 'Client channels')
   const documented = rows.map(([name, kind, told]) => [name, kind, told?.replace(/.*: /, '')])
   expect(documented).toEqual(declared)
+})
+
+const metrics = { ...brokerMetrics, ...healthMetrics }
+
+test('the reference lists exactly the codes of health, with their places in the runbook', () => {
+  const documented = table('reference/diagnoses', 'Health codes').map(([codes = '', link = '']) => [
+    /runbook\.md#([\w-]+)/.exec(link)?.[1],
+    codes.match(/\w+/g),
+  ])
+  expect(Object.fromEntries(documented)).toEqual(healthCodes)
 })
 
 test('the reference lists exactly the metrics that are exposed', () => {

@@ -17,7 +17,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
     coordinator schema-registry retry cron log-index schedule share jobs inspect disaster restore
     lease demotion apis server`,
   'broker/src/jobs': `table state rules serving bullmq old-clients inbox share-consumers
-    subscriptions store-replica.ts report.ts job-stores.ts erasure deploy-rules.ts`,
+    subscriptions store-replica.ts report.ts stuck-log.ts job-stores.ts erasure deploy-rules.ts`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     queue-topic-warning.ts consumer producer pipeline share queue kafka.ts define kafkajs bullmq
     opentelemetry schema-registry deploy-check internal.ts`,

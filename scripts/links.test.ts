@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
+import { healthCodes } from '../packages/protocol/src/health-codes.ts'
 import { filesBelow, readFile, repositoryRoot } from './repository.ts'
 
 const pages = filesBelow(['.'], ['.md'])
@@ -41,11 +42,14 @@ test('every relative link points to an existing file and heading', () => {
 test('every alert links to a section of the runbook', () => {
   const page = 'docs/operate/runbook.md'
   const alerts = readFile('docs/observability/alerts.yaml')
-  const links = [...alerts.matchAll(/runbook: (\S+)/g)].map(([, link = '']) => link)
+  const links = [...alerts.matchAll(/runbook: (.+)/g)].map(([, link = '']) => link)
   expect(links).not.toEqual([])
   expect(links).toHaveLength([...alerts.matchAll(/- alert: /g)].length)
   const sections = anchorsOf(page).map(anchor => `${page}#${anchor}`)
-  expect(links.filter(link => !sections.includes(link))).toEqual([])
+  const resolved = links.flatMap(link =>
+    Object.keys(healthCodes).map(anchor => link.replace('{{ $labels.runbook }}', anchor)),
+  )
+  expect(resolved.filter(link => !sections.includes(link))).toEqual([])
 })
 
 // Users keep the alert rules, deployment files and logs of a release, so this list only grows.

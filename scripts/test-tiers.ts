@@ -48,6 +48,7 @@ export const slow: readonly string[] = [
       'aim/bugs',
       'aim/real-calls',
       'aim/reports',
+      'elastic/alerts',
       'rebalances/patterns',
       'subscriptions/simulation',
     ],

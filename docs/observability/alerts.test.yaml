@@ -289,3 +289,33 @@ tests:
       - expr: 'ALERTS{alertstate="firing"}'
         eval_time: 15m
         exp_samples: []
+
+  - name: an instance that never starts degrades a serving cluster after 10 minutes
+    interval: 1m
+    input_series:
+      - { series: 'klamm_health_status{job="a",instance="1",status="healthy"}', values: 0x12 }
+      - { series: 'klamm_health_status{job="a",instance="1",status="unavailable"}', values: 1x12 }
+      - { series: 'klamm_health_reasons{job="a",instance="1",code="no_broker",kind="unavailable",runbook="unready-instance"}', values: 1x12 }
+      - { series: 'klamm_health_status{job="a",instance="2",status="unavailable"}', values: 0x12 }
+    alert_rule_test:
+      - { eval_time: 11m, alertname: KlammUnavailable }
+      - { eval_time: 9m, alertname: KlammDegraded }
+      - eval_time: 11m
+        alertname: KlammDegraded
+        exp_alerts:
+          - exp_labels: { job: a, code: no_broker, runbook: unready-instance, severity: warning }
+            exp_annotations:
+              summary: "The cluster in a is degraded (no_broker): `klamm cluster health` has the details"
+              runbook: docs/operate/runbook.md#unready-instance
+
+  - name: a fenced broker counts if health misses it, or if the release has no health metrics
+    interval: 1m
+    input_series:
+      - { series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="down"}', values: 1x7 }
+      - { series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="old"}', values: 1x7 }
+      - { series: 'klamm_health_status{job="down",status="degraded"}', values: 1x7 }
+      - { series: 'klamm_health_reasons{job="down",code="broker_down",kind="degraded"}', values: 1x7 }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="KafkaBrokerAway",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{}', value: 2 }]

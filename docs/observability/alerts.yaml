@@ -3,6 +3,60 @@
 groups:
   - name: klamm
     rules:
+      # The first three rules cover every reason and warning of health, if each cluster has its own job.
+      # An instance that starts or is cut off knows nothing of the cluster, so the others overrule it.
+      - alert: KlammUnavailable
+        expr: >-
+          max by (job, code, runbook) (
+            klamm_health_reasons{kind="unavailable"} unless (
+              klamm_health_reasons{code=~"no_broker|no_controller|refusing_clients"}
+              and on (job) klamm_health_status{status="unavailable"} == 0
+            )
+          )
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The cluster in {{ $labels.job }} is unavailable ({{ $labels.code }}): reads or writes wait or fail"
+          runbook: docs/operate/runbook.md#{{ $labels.runbook }}
+
+      # What a deploy causes counts only when an instance has not seen a healthy cluster for 10 minutes.
+      - alert: KlammDegraded
+        expr: >-
+          max by (job, code, runbook) (
+            klamm_health_reasons{kind="degraded", code!~"broker_down|under_replicated|too_few_replicas|autopilot_busy|backup_stale|possible_copy"}
+            or (
+              klamm_health_reasons{kind=~"degraded|unavailable"}
+              and on (job, instance) max_over_time(klamm_health_status{status="healthy"}[8m]) == 0
+              and on (job, instance) klamm_health_status offset 8m
+            )
+          ) unless on (job, code) ALERTS{alertname="KlammUnavailable"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The cluster in {{ $labels.job }} is degraded ({{ $labels.code }}): `klamm cluster health` has the details"
+          runbook: docs/operate/runbook.md#{{ $labels.runbook }}
+
+      # An upgrade may stay unfinished for a week, so that it can be rolled back.
+      - alert: KlammNeedsAttention
+        expr: >-
+          max by (job, code, runbook) (
+            klamm_health_reasons{kind="warning", code!="upgrade_unfinished"}
+            or (klamm_health_reasons{code="upgrade_unfinished"} and on (job, code) klamm_health_reasons offset 7d)
+          )
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Work in {{ $labels.job }} waits for a person ({{ $labels.code }}): `klamm cluster health` has the details"
+          runbook: docs/operate/runbook.md#{{ $labels.runbook }}
+
+      # A disk can fill up in less time than the rule above waits.
+      - alert: KlammDiskFilling
+        expr: klamm_health_reasons{code="disk_filling"}
+        labels: { severity: warning }
+        annotations:
+          summary: "A disk of {{ $labels.instance }} nears its reserve, at which all queues and topics refuse writes"
+          runbook: docs/operate/runbook.md#full-disk
+
       # The first half stops a day after the last scrape, so that a retired cluster is forgotten.
       # The second needs no earlier scrape, but a job whose name contains "klamm".
       - alert: KlammClusterDown
@@ -94,8 +148,11 @@ groups:
           summary: "{{ $value }} jobs, results or dead letters from {{ $labels.topic }} do not reach their target"
           runbook: docs/operate/runbook.md#queue-backlog
 
+      # A broker that a deploy has replaced stays registered for some minutes, but health does not miss it.
       - alert: KafkaBrokerAway
-        expr: sum by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
+        expr: >-
+          sum by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
+          unless on (job) (klamm_health_status unless on (job) klamm_health_reasons{code="broker_down"})
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -19,8 +19,7 @@ export const healthCodes = {
   'damaged-backup': ['backup_damaged', 'backup_incomplete'],
   'second-cluster': ['second_cluster', 'possible_copy'],
   'expiring-certificate': ['certificate_expiring', 'certificate_invalid'],
-  'open-port': ['open_port'],
-  'rolling-upgrade': ['upgrade_unfinished', 'upgrade_needed'],
+  'rolling-upgrade': ['upgrade_unfinished', 'upgrade_needed', 'open_port'],
   'dead-letters': ['dead_letters'],
   'queue-backlog': [
     'queue_no_workers',

@@ -14,7 +14,7 @@ import type { JobStoreReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
 import { bullmqRules } from './bullmq/store-rules.ts'
 import { Forwarders, type ForwardingServices } from './old-clients/forwarders.ts'
-import { reportOf } from './report.ts'
+import { hasJobsToRun, reportOf } from './report.ts'
 import { SharedCommits } from './serving/core/shared-commits.ts'
 import { instancesOf } from './serving/instances-of.ts'
 import { MetadataReaders } from './serving/metadata-readers.ts'
@@ -22,6 +22,7 @@ import type { SenderServices } from './serving/outbox-sender.ts'
 import { rewriteBytesOf } from './serving/reclaimer.ts'
 import { ruleSources, storeRules } from './serving/store-rules.ts'
 import { bytesPerStep, StoreReplica } from './store-replica.ts'
+import { StuckLog } from './stuck-log.ts'
 import { PageCache } from './table/core/page-cache.ts'
 import { TableReplica, tableFormat } from './table/table-replica.ts'
 
@@ -59,6 +60,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly #replicas: IndexedReplicas<StoreReplica, Uint8Array>
   readonly #cache: PageCache
   readonly #warnings: LogThrottle
+  readonly #stuckLog: StuckLog
   readonly #readers = new MetadataReaders<StoreReplica>()
   readonly #sharedCommits = new SharedCommits()
   readonly #rereadRules: NextTurn
@@ -74,6 +76,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
     this.#options = options
     this.#cache = new PageCache(options.cacheBytes)
     this.#warnings = new LogThrottle(clock, 60_000)
+    this.#stuckLog = new StuckLog(options, () => this.report(hasJobsToRun))
     this.#rereadRules = new NextTurn(clock, () => {
       for (const replica of this.#readers.takeOutdated()) replica.rulesChanged()
     })
@@ -123,8 +126,8 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
     return bytes
   }
 
-  report(): JobStoreReport[] {
-    const reports = [...this.replicas()].map(reportOf)
+  report(isWanted: (replica: StoreReplica) => boolean = () => true): JobStoreReport[] {
+    const reports = [...this.replicas()].filter(isWanted).map(reportOf)
     this.trimCache()
     return reports
   }
@@ -211,6 +214,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#replicas.closeAll()
     this.#evicting?.cancel()
+    this.#stuckLog[Symbol.dispose]()
     await this.forwarders[Symbol.asyncDispose]()
     await this.#replicas[Symbol.asyncDispose]()
   }
@@ -269,6 +273,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   #afterWork(replica: StoreReplica): void {
     this.trimCache()
     this.#replicas.changed(replica)
+    if (hasJobsToRun(replica)) this.#stuckLog.watch()
     const isLarge = this.#cache.unstoredBytes >= pacedCheckpointBytes
     if (isLarge && this.#options.pacer.pauseMs > 0) this.#replicas.storeEarly()
   }

@@ -19,6 +19,14 @@ export function reportOf({ partition, leading }: StoreReplica): JobStoreReport {
   }
 }
 
+/** Reads no row. Only a worker's request makes a delayed job of BullMQ waiting. */
+export function hasJobsToRun({ leading }: StoreReplica): boolean {
+  if (leading === undefined) return false
+  const { meta, kind } = leading.leader.store
+  const { waiting, active, delayed } = meta.counts
+  return waiting + active > 0 || (kind.hasOwnWorkers && delayed > 0)
+}
+
 function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
   const { nowMs } = store
   const { oldestWaitingAt = nowMs, nextDueAt = nowMs, ...summary } = judgedSummaryOf(store)

@@ -138,6 +138,8 @@ async function runBroker(path: string | undefined, handOverMs: number): Promise<
   // Imported lazily: this loads the whole broker, which no other command needs.
   const { brokerSettings, readBrokerFile, readEnvironment, startHostBroker, withOwnAddress } =
     await import('@klamm/node')
+  const { misnamedVariables } = await import('@klamm/node/settings/broker-environment')
+  for (const warning of misnamedVariables(process.env)) warn(warning)
   // Write the compile cache now: Node writes it only on a clean exit, so a crash would lose it.
   flushCompileCache()
   // Load these modules before `collectAfterStart` changes V8's flags, because V8 recompiles any

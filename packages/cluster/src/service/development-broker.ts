@@ -5,6 +5,7 @@ import { closeSync, existsSync, fstatSync, openSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { backgroundClock } from '@klamm/base/clock'
 import { ConfigError, type Timer } from '@klamm/base/env'
+import { misnamedVariables } from '@klamm/node/settings/broker-environment'
 import { defaultLog, writeDevelopmentLog } from './default-log.ts'
 import {
   createIgnored,
@@ -59,7 +60,7 @@ function checkAllowed(): void {
   const advice =
     'Set KLAMM_BROKER_DATA_DIRECTORY to a directory that outlasts deploys, or KLAMM_BROKER_JOIN ' +
     'and KLAMM_BROKER_PEERS_SECRET to use the instances that store them, or call startBroker ' +
-    `first${turborepoHint(process.env)}`
+    [`first${turborepoHint(process.env)}`, ...misnamedVariables(process.env)].join('; ')
   if (processDefaults().forbidsDevelopmentDirectory)
     throw new ConfigError(`jobs cannot be stored: allowDevelopmentDirectory is false. ${advice}`)
   const sign = productionSign(process.env)

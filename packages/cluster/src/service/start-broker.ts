@@ -10,7 +10,11 @@ import { levelOf, logWriter } from '@klamm/node/config/application-logger'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
 import { warnOfJoin } from '@klamm/node/config/platform-marks'
 import type { SchemaRegistryOptions } from '@klamm/node/config/registry-option'
-import { readEnvironment, type Variables } from '@klamm/node/settings/broker-environment'
+import {
+  misnamedVariables,
+  readEnvironment,
+  type Variables,
+} from '@klamm/node/settings/broker-environment'
 import { type BrokerSettings, brokerSettings } from '@klamm/node/settings/broker-settings'
 import { disklessSettings } from '@klamm/node/settings/diskless-settings'
 import { writeDefaultLog, writeDevelopmentLog } from './default-log.ts'
@@ -191,9 +195,12 @@ export async function startMember(
   const onLog = logger === undefined ? byDefault : logWriter(logger)
   const quietLevels: unknown[] = ['error', 'silent']
   const isQuiet = quietLevels.includes(options.logLevel ?? env.KLAMM_BROKER_LOG_LEVEL)
-  const environment = readEnvironment(env, warning => {
+  const warn = (warning: string): void => {
     if (!isQuiet) createLogger({ destination: { write: onLog } }).warn(warning)
-  })
+  }
+  // The development directory is not the program's choice.
+  for (const warning of misnamedVariables(env, development ? {} : given)) warn(warning)
+  const environment = readEnvironment(env, warn)
   const level = levelOf(logger ?? processDefaults().declared?.logger)
   const logLevel = options.logLevel ?? ('logLevel' in environment.values ? undefined : level)
   const sources = { environment, options: { ...options, logLevel } }

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
-import { readEnvironment, type Variables } from './broker-environment.ts'
+import { misnamedVariables, readEnvironment, type Variables } from './broker-environment.ts'
 import { readBrokerFile } from './broker-file.ts'
 import { brokerSettings } from './broker-settings.ts'
 
@@ -175,4 +175,25 @@ test('quotes and padding are kept, with a warning that comes before any error', 
     'KLAMM_BROKER_PEERS_SECRET_FILE: the quotes are part of the value',
     'KLAMM_BROKER_CONFIG_NUM_PARTITIONS: the quotes are part of the value',
   ])
+})
+
+test.each([
+  ['KLAMM_JOIN', 'JOIN'],
+  ['KLAMM_BROKERS_JOIN', 'JOIN'],
+  ['klamm_broker_expect', 'EXPECT'],
+  ['KLAM_BROKER_DATA_DIRECTORY', 'DATA_DIRECTORY'],
+  ['KLAMM_BACKUP', 'BACKUP'],
+  ['KLAMM_DEFAULTS', 'DEFAULTS'],
+  ['KLAMM_JOIN_FILE', 'JOIN_FILE'],
+  ['KLAMM_CONFIG_LOG_RETENTION_HOURS', 'CONFIG_LOG_RETENTION_HOURS'],
+])('%s gets a warning with the right name', (name, rest) => {
+  expect(misnamedVariables({ [name]: 'x' })).toEqual([
+    `the broker ignores ${name}: did you mean KLAMM_BROKER_${rest}?`,
+  ])
+})
+
+test('variables with another purpose, and those whose setting is given, get no warning', () => {
+  const names = 'BROKERS PEERS_SECRET PORT SERVICE_HOST HOME JOIN BROKER_JOIN EXPECT'.split(' ')
+  const variables = Object.fromEntries(names.map(name => [`KLAMM_${name}`, 'x']))
+  expect(misnamedVariables(variables, { expect: 3 })).toEqual([])
 })

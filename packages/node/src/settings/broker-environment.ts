@@ -87,6 +87,29 @@ export function readEnvironment(
   return { values, hostname, ...((marks.preview ?? marks.oneOff) && { marks }) }
 }
 
+/** The `klamm` command reads these. */
+const commandVariable =
+  /^KLAMM_(?:PEERS_SECRET(?:_FILE)?|METRICS_TOKEN|SCHEMA_REGISTRY|USERS_FILE)$/
+
+/**
+ * Returns a warning for each variable that would be a setting if it had the right prefix. A program
+ * may read such a variable itself, and pass its value in `options`.
+ */
+export function misnamedVariables(variables: Variables, options: object = {}): string[] {
+  let settings: ReadonlyMap<string, Setting> | undefined
+  return Object.entries(variables).flatMap(([name, text]) => {
+    const rest = /^KLAMM?_*(?:BROKERS?_*)?(.+)$/i.exec(name)?.[1]?.toUpperCase()
+    if (!text || rest === undefined || name.startsWith(prefix)) return []
+    const plain = prefix + rest.replace(/_FILE$/, '')
+    if (commandVariable.test(name) || variables[plain] || variables[`${plain}_FILE`]) return []
+    settings ??= new Map(settingsIn(brokerFileSchema(), []))
+    const setting = settingOf(prefix + rest, settings) ?? settingOf(plain, settings)
+    const key = rest === 'DEFAULTS' ? 'defaults' : setting?.path[0]
+    if (key === undefined || Reflect.get(options, key) !== undefined) return []
+    return `the broker ignores ${excerpt(name)}: did you mean ${excerpt(prefix + rest)}?`
+  })
+}
+
 function isBrokerVariable(name: string, text: string): boolean {
   const isLink = serviceLink.test(name) || (name.endsWith('_PORT') && /^[a-z]+:\/\//.test(text))
   // A service reads this one itself: it is no key of a broker's config file.

@@ -55,10 +55,14 @@ export function repair(layout: Layout): Repair {
 
 const nothingToDo = ''
 
+export function notReleased(brokerId: number): string {
+  return `broker ${brokerId} is not released`
+}
+
 function block(result: Repair, place: Place, outs: readonly number[], obstacle: string): void {
   const reason = `${place.topic.name}-${place.index} ${obstacle}`
   for (const id of outs.length > 0 ? outs : [-1]) {
-    const action = id < 0 ? 'replicas are not added' : `broker ${id} is not released`
+    const action = id < 0 ? 'replicas are not added' : notReleased(id)
     if (!result.blocked.has(id)) result.blocked.set(id, { action, reason })
   }
 }
@@ -96,7 +100,9 @@ function holdsUpDeploy({ members }: Layout, place: Place): boolean {
 }
 
 /** The brokers that have all records of a partition without a leader. */
-function holdersOfOffline({ partition: { elr, lastKnownElr } }: Place): readonly number[] {
+export function holdersOfOffline({
+  partition: { elr, lastKnownElr },
+}: Pick<Place, 'partition'>): readonly number[] {
   return elr.length > 0 ? elr : lastKnownElr.slice(0, 1)
 }
 

@@ -3,6 +3,8 @@
 import type { AutopilotBroker, AutopilotStatus } from '@klamm/protocol/autopilot-status'
 import { demotedBrokers } from '../image/demotions.ts'
 import type { MetadataImage } from '../image/image.ts'
+import { noLeader } from '../records/records.ts'
+import { holdersOfOffline, notReleased } from './repair.ts'
 import { autopilotFeature, storedAutopilot } from './stored.ts'
 
 /** Undefined if the autopilot is off. */
@@ -93,6 +95,33 @@ export class AutopilotReadiness {
     if (arrivals === undefined) return this.#awaitsCopies(image)
     if (copying.length === 0 || !arrivals.recent.includes(this.#brokerId)) return undefined
     const obstacles = blocked.map(({ action, reason }) => `; ${action}: ${reason}`).join('')
-    return `the data is being copied to broker ${copying.join(', ')}, so that the older instances may stop${obstacles}`
+    return (
+      awaitedPartition(image) ??
+      `the data is being copied to broker ${copying.join(', ')}, so that the older instances may stop${obstacles}`
+    )
   }
+}
+
+/** The first partition that holds up a deploy because no running broker has its records. */
+function awaitedPartition(image: MetadataImage): string | undefined {
+  const { roles, blocked = [] } = storedAutopilot(image)
+  // The autopilot reports a broker as blocked only when it has stopped waiting for it.
+  const awaited = (roles?.away ?? [])
+    .map(({ brokerId }) => brokerId)
+    .filter(id => !blocked.some(({ action }) => action === notReleased(id)))
+  if (awaited.length === 0) return undefined
+  for (const { name, partitions } of image.topics.values()) {
+    for (const [index, partition] of partitions.entries()) {
+      if (partition.leader !== noLeader) continue
+      const holders = holdersOfOffline({ partition }).filter(id => awaited.includes(id))
+      if (holders.length === 0) continue
+      const giveUp = name.startsWith('__') ? '' : `, or delete the topic ${name} if that is lost`
+      return (
+        `${name}-${index} cannot be copied: only broker ${holders.join(' or ')} has all its ` +
+        `records, and is down. Start it with its data directory${giveUp}. Otherwise this ` +
+        'instance becomes ready without the partition after klamm.autopilot.replace.after.ms'
+      )
+    }
+  }
+  return undefined
 }
