@@ -18,6 +18,7 @@ import {
   generationInMemory,
 } from '../../../packages/node/src/directory/generation.ts'
 import { RecoveryRestart } from '../../../packages/node/src/host/recovery-restart.ts'
+import type { RestoringCluster } from '../../../packages/node/src/host/restoring-cluster.ts'
 import { Membership, type OpenMember } from '../../../packages/node/src/join/membership.ts'
 import type { Identity } from '../../../packages/node/src/join/newcomer.ts'
 import { peerProber } from '../../../packages/node/src/join/probe-peers.ts'
@@ -43,7 +44,10 @@ export interface Instance {
   isFenced?: boolean
 }
 
-type Hooks = Pick<Parameters<typeof openBroker>[1], 'onFailure' | 'probePeers' | 'recoveryHost'>
+type Hooks = Pick<
+  Parameters<typeof openBroker>[1],
+  'onFailure' | 'probePeers' | 'recoveryHost' | 'lease'
+>
 
 interface Process {
   readonly env: Env
@@ -58,6 +62,8 @@ export interface Site {
   /** Begins the names of its machines. */
   readonly prefix: string
   readonly openBroker: (env: Env, options: BrokerOptions, node: SimNode) => Promise<Broker>
+  /** Set for a service with `backup.restoreIfEmpty`. */
+  readonly restoring?: (env: Env, node: SimNode, onFailure: Hooks['onFailure']) => RestoringCluster
 }
 
 /** The delay before an instance that stopped on a disk error starts again, in ms. */
@@ -163,17 +169,20 @@ export class Fleet {
     const { generations } = instance
     const recovery = this.#recoveryOf(instance, env, generations)
     const onFailure = (error: unknown): void => {
-      if (!recovery.rejoins(process.broker, error)) this.#failed(instance, process, error)
+      if (restoring || !recovery.rejoins(process.broker, error))
+        this.#failed(instance, process, error)
     }
+    const restoring = this.site.restoring?.(env, node, onFailure)
     const join = this.joinHosts.map(each => ({ ...address, host: each }))
     const sockets = this.#behindFirewall(env.peers)
     const hooks = (clusterId: string): Hooks => {
       const around = { ...env, sockets, resolve: this.resolve, join, contacts: new Map() }
       const probePeers = peerProber({ ...around, clusterId, ...generations.read() })
-      return { onFailure, probePeers, recoveryHost: recovery.host() }
+      return { onFailure, probePeers, recoveryHost: recovery.host(), lease: restoring?.lease }
     }
     const membership: Membership = new Membership({
       ...env,
+      ...restoring,
       join,
       generations,
       expect: this.#scenario.expect,

@@ -3,9 +3,13 @@
 import { DiskMark } from '../../../packages/broker/src/backup/disk-mark.ts'
 import { NumberedObjects } from '../../../packages/broker/src/backup/numbered-objects.ts'
 import { WriterClaim } from '../../../packages/broker/src/backup/writer-claim.ts'
+import { ClusterLease } from '../../../packages/broker/src/lease/cluster-lease.ts'
+import { ClusterRestore } from '../../../packages/broker/src/lease/cluster-restore.ts'
+import { Lease } from '../../../packages/broker/src/lease/lease.ts'
 import { AddressBook } from '../../../packages/node/src/peers/address-book.ts'
 import { OriginalWatch } from '../../../packages/node/src/peers/original-watch.ts'
 import { scenarioOf } from '../copies/scenario.ts'
+import { type Disaster, simulateSelfRestore } from '../copies/self-restore.ts'
 import { corruptWriter, silentOriginal } from '../copies/silence.ts'
 import { simulateCopies } from '../copies/simulation.ts'
 import { Violation } from '../violation.ts'
@@ -38,7 +42,39 @@ function withFacts(change: Partial<DiskMark['facts']>): Undo {
   })
 }
 
+function huntAfter(disaster: Disaster, invariant: string): NonNullable<Mutation['hunt']> {
+  return huntIn(async seed => {
+    const { failure } = await simulateSelfRestore(seed, disaster)
+    if (failure !== undefined) throw failure
+  }, invariant)
+}
+
 export const copyMutations: readonly Mutation[] = [
+  {
+    name: 'cluster-serves-without-lease',
+    what: 'a cluster that cannot reach the store goes on serving',
+    apply: () => getter(ClusterLease.prototype, 'isValid', () => () => true),
+    hunt: huntAfter('isolated', 'LEASE-5'),
+  },
+  {
+    name: 'cluster-restores-without-waiting',
+    what: 'an empty instance does not wait for the answer of a living cluster',
+    apply: () =>
+      getter(Lease.prototype, 'observed', original => {
+        return function () {
+          const observed = original.call(this)
+          return observed && { ...observed, ageMs: Number.POSITIVE_INFINITY }
+        }
+      }),
+    hunt: huntAfter('cutOff', 'LEASE-5'),
+  },
+  {
+    name: 'cluster-restores-nothing',
+    what: 'an empty instance founds an empty cluster beside its backup',
+    apply: () =>
+      method(ClusterRestore.prototype, 'fill', () => async () => ({ clusterId: undefined })),
+    hunt: huntAfter('lost', 'LEASE-6'),
+  },
   {
     name: 'copy-silent-original-is-forgotten',
     what: 'a copy looks for its original only at its start',

@@ -40,8 +40,8 @@ export interface BackupControllerOptions {
   readonly activeTerm: () => number | undefined
   /** Resolves to whether a majority still follows this broker. */
   readonly leads: () => Promise<boolean>
-  /** Set for a single instance that may write to its history only while it holds the lease. */
-  readonly lease?: { readonly isValid: boolean } | undefined
+  /** Set for a broker that may write to its history only while it holds the lease. */
+  readonly lease?: { readonly isValid: boolean; readonly isShared?: boolean } | undefined
   readonly place: DiskPlace
   readonly ownDisk: () => DiskFacts
   /** Commits a metadata record. Rejects with KafkaError. */
@@ -331,7 +331,7 @@ export class BackupController implements AsyncDisposable {
       ...this.#options,
       history,
       raftTerm,
-      holdsLease: lease !== undefined,
+      holdsLease: lease !== undefined && !lease.isShared,
       disks: () => this.#disks({ term: term.term, round: term.round }),
       confirm: () => this.#confirm(term),
       async commit(record) {

@@ -61,7 +61,8 @@ export function foreignPrefix(
   { location }: ObjectStore,
   { clusterId }: Pick<Claim, 'clusterId'>,
 ): ObjectStoreError {
-  const remedy = 'use another prefix, or restore that cluster with "klamm restore"'
+  const remedy =
+    'use another prefix, or restore that cluster with "klamm restore" or backup.restoreIfEmpty'
   return new ObjectStoreError(
     'foreign',
     `${location} holds the backup of another cluster (${clusterId}): ${remedy}`,

@@ -43,6 +43,8 @@ export class Lease {
   readonly history: string
   /** Why the store cannot be read or written, and the monotonic time of the first failure. */
   failure: { readonly error: ObjectStoreError; readonly sinceMs: number } | undefined
+  /** The monotonic time of the last failure. */
+  failedMs = Number.NEGATIVE_INFINITY
   /** The entry that this instance last tried to follow with its own `held`, to get the lease. */
   takenFrom: LeaseEntry | undefined
   readonly #options: LeaseOptions
@@ -86,7 +88,8 @@ export class Lease {
     if (this.#renewed === undefined) return false
     const { monotonicMs, wallMs } = this.#renewed
     // The monotonic clock stands still while a machine is suspended.
-    return Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs) < self.leaseMs
+    const ageMs = Math.max(clock.monotonicMs() - monotonicMs, clock.wallMs() - wallMs)
+    return ageMs < Math.min(self.leaseMs, this.#seen?.entry?.holder.leaseMs ?? 0)
   }
 
   pursue(goal: Goal): void {
@@ -144,7 +147,8 @@ export class Lease {
         cause instanceof ObjectStoreError
           ? cause
           : new ObjectStoreError('unavailable', `${store.location}: ${cause.message}`)
-      this.failure = { error, sinceMs: this.failure?.sinceMs ?? clock.monotonicMs() }
+      this.failedMs = clock.monotonicMs()
+      this.failure = { error, sinceMs: this.failure?.sinceMs ?? this.failedMs }
     }
   }
 

@@ -363,6 +363,6 @@ export class SingleInstance implements ServingLease, AsyncDisposable {
 }
 
 /** For work that a later attempt makes up for. */
-function ignoreStoreError(error: unknown): void {
+export function ignoreStoreError(error: unknown): void {
   if (!(error instanceof ObjectStoreError)) throw error
 }

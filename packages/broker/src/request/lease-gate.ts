@@ -1,8 +1,8 @@
-// Keeps clients away from a single instance that does not hold the lease of its backup (LEASE-1).
+// Keeps clients away from a broker that does not hold the lease of its backup (LEASE-1).
 
 import { errorCodes } from '@klamm/protocol'
 import type { Connection, ResponseChunks } from '../network/connection.ts'
-import { notReadyResponse, type StartGateOptions } from './start-gate.ts'
+import { isForRecovery, notReadyResponse, type StartGateOptions } from './start-gate.ts'
 
 /** After `paused` the broker may serve again. After `handedOver`, another instance serves. */
 export type Refusal = 'paused' | 'handedOver'
@@ -10,6 +10,8 @@ export type Refusal = 'paused' | 'handedOver'
 export interface ServingLease {
   /** Whether this broker has the current data, and no other instance can be serving. */
   readonly isValid: boolean
+  /** Set if all brokers of a cluster hold it, and so do copies of their disks. */
+  readonly isShared?: boolean
   /** Whether the disk was restored after the lease of the previous instance had run out. */
   readonly followsKill?: boolean
   /** Undefined while the broker takes new requests. */
@@ -30,6 +32,9 @@ export function whileLeased(lease: ServingLease | undefined, answer: Answer): An
   return async (connection, frame) => {
     if (connection.listener === 'peer') return await answer(connection, frame)
     const { refusal } = lease
+    // A broker that restarts without a quorum never gets the lease.
+    if (refusal !== undefined && lease.isShared && isForRecovery(frame))
+      return await answer(connection, frame)
     if (refusal !== undefined) return refuse(connection, notReadyResponse(frame, codes[refusal]))
     const response = await answer(connection, frame)
     // The process may have been frozen since the request began.

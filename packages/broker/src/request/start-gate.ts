@@ -86,7 +86,7 @@ export class StartGate implements MetadataPublisher {
  * A broker that restarts without a quorum never opens, but can be recovered. It has not loaded its
  * users and ACLs, so only the cluster's owner may do that.
  */
-function isForRecovery(frame: Uint8Array): boolean {
+export function isForRecovery(frame: Uint8Array): boolean {
   const { apiKey, apiVersion, bodyOffset } = peekRequestHeader(frame)
   if (apiKey === RecoverQuorum.key) return true
   if (apiKey !== ApiVersions.key || apiVersion > ApiVersions.versions[1]) return false

@@ -31,11 +31,14 @@ export interface Continued {
 
 const progressLogMs = 10_000
 
-/** Rejects with RestoreError or ObjectStoreError: a store that cannot be read is never empty. */
+/**
+ * `brokerCount` is undefined for a cluster that others join. Rejects with RestoreError or
+ * ObjectStoreError: a store that cannot be read is never empty.
+ */
 export async function continuedPoint(
   store: ObjectStore,
   wanted: WantedBackup,
-  brokerCount: number,
+  brokerCount: number | undefined,
   signal: AbortSignal,
 ): Promise<Continued> {
   const listing = await listBackup(store, signal)
@@ -52,7 +55,8 @@ export async function continuedPoint(
   const point = await RestorePoint.of(store, listing, named, signal)
   const history = point.history.id
   const size = originalBrokers(point.image).length
-  if (size !== brokerCount && wanted.history !== undefined) {
+  const continuesHistory = size === (brokerCount ?? size)
+  if (!continuesHistory && wanted.history !== undefined) {
     // Every start would restore the same point, and write to yet another history.
     const problem = `the history "${history}" has ${size} brokers, not ${brokerCount}`
     throw new RestoreError('layout', `${problem}: change their number with "klamm restore"`)
@@ -62,7 +66,7 @@ export async function continuedPoint(
       id !== history && manifests.some(({ timeMs }) => timeMs > point.name.timeMs),
   )?.id
   const term = Math.max(...histories.map(({ manifests }) => manifests.at(-1)?.term ?? 0))
-  return { history, point, claimedId, term, continuesHistory: size === brokerCount, newer }
+  return { history, point, claimedId, term, continuesHistory, newer }
 }
 
 /** Logs the start of a restore, and then its progress. */

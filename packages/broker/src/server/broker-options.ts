@@ -86,7 +86,7 @@ export interface BrokerOptions extends StoresOptions, OptionalTuning {
   readonly backup?: BackupSettings | undefined
   /** Tells the backup a copied data directory from its original. Default: it never moves. */
   readonly place?: DiskPlace | undefined
-  /** Set for a single instance that hands over through its backup; see `lease/`. */
+  /** Set for a broker that serves only with its backup's lease; see `lease/`. */
   readonly lease?: ServingLease | undefined
   /** Constructs the schema registry; see `schema-registry/index.ts`. Default: none. */
   readonly schemaRegistry?: ((context: RegistryContext) => RegistryService) | undefined

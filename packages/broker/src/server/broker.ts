@@ -374,9 +374,8 @@ export class Broker implements AsyncDisposable {
     this.#isStopping = true
     this.#registration?.setFinishing(false)
     this.#components.backups?.lastPoint.announce('stopping')
-    // With a lease, the last point has been made already, or must not be.
     const isAlone = this.#components.backups?.isAlone === true
-    const isLast = isAlone && this.#options.lease === undefined
+    const isLast = isAlone && this.#makesLastPoint
     const unsaved = mayHandOver && isLast ? await this.#makeLastPoint() : undefined
     if (handOverMs === 0) this.announceStop('all')
     let left: LeftBehind | undefined
@@ -456,10 +455,16 @@ export class Broker implements AsyncDisposable {
     if (this.#logged(left) === undefined) this.#components.handOverDuty.fulfilled()
     const pointMs = Math.max(keptMs / 2, endMs - keptMs - clock.monotonicMs())
     const { backups } = this.#components
-    const needsPoint = backups && !isAlone && !this.#hasFailed && this.#options.lease === undefined
+    const needsPoint = backups && !isAlone && !this.#hasFailed && this.#makesLastPoint
     const lacking = needsPoint ? this.#unsaved(await backups.lastPoint.make(pointMs)) : undefined
     await this.#transferLeadership(Math.max(1, endMs - clock.monotonicMs()), keptMs)
     return left ?? lacking
+  }
+
+  /** A single instance with a lease has made it already, or must not. */
+  get #makesLastPoint(): boolean {
+    const { lease } = this.#options
+    return lease === undefined || lease.isShared === true
   }
 
   #logged(left: LeftBehind | undefined): LeftBehind | undefined {

@@ -1,8 +1,9 @@
 // The generation of a data directory: which recoveries from a lost quorum its data descends from
-// (docs/internals/design/controller.md#loss-of-quorum). A directory of a cluster that was never
-// recovered has no such file.
+// (docs/internals/design/controller.md#loss-of-quorum). A cluster's start with
+// `backup.restoreIfEmpty` on empty disks counts as one. Other clusters have no such file.
 
 import { join } from 'node:path'
+import { type Random, uuidFrom } from '@klamm/base'
 import { ConfigError } from '@klamm/base/env'
 import { readWithCopy, repairWithCopy, writeWithCopy } from './copied-file.ts'
 
@@ -19,6 +20,15 @@ export const maxGeneration = 256
 
 export function generationOf(lineage: Lineage): number {
   return lineage.length / recoveryIdLength
+}
+
+/**
+ * The lineage of a cluster that restores itself. Before it leaves no room for recoveries it starts
+ * over, and clients of the previous cluster must then restart.
+ */
+export function restoredLineage(previous: Lineage, random: Random): Lineage {
+  const kept = generationOf(previous) < maxGeneration - 16 ? previous : ''
+  return kept + uuidFrom(random).slice(0, recoveryIdLength)
 }
 
 export function isLineage(value: unknown): value is Lineage {

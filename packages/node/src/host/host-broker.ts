@@ -43,6 +43,7 @@ import type { BrokerSettings } from '../settings/broker-settings.ts'
 import { FixedMembership } from './fixed-membership.ts'
 import type { LeasedHost } from './leased-host.ts'
 import { RecoveryRestart } from './recovery-restart.ts'
+import type { RestoringCluster } from './restoring-cluster.ts'
 
 export interface HostBrokerOptions extends PeerNetworkOptions {
   /** Aborts the wait for other instances; `opened` then rejects with `signal.reason`. */
@@ -75,6 +76,10 @@ const releaseMs = 3_000
 /** A single instance's last upload gets at least this many ms, however short the hand-over is. */
 const lastPointMs = 10_000
 
+const adviceOnLoss =
+  'If all disks are lost, start the instances with KLAMM_BROKER_BACKUP_RESTORE_IF_EMPTY=true ' +
+  'and expect, to restore the backup'
+
 export class HostBroker {
   readonly #log: Logger
   readonly #stopped = new AbortController()
@@ -85,6 +90,8 @@ export class HostBroker {
   #broker: Broker | undefined
   /** Set for a single instance that hands over through its backup. */
   #leased: LeasedHost | undefined
+  /** Set for one of several instances with `backup.restoreIfEmpty`. */
+  #restoring: RestoringCluster | undefined
   #tellRegistryPort: (() => void) | undefined
   #watchHandOver: (() => void) | undefined
   #recovery: RecoveryRestart | undefined
@@ -176,7 +183,8 @@ export class HostBroker {
     if (this.#error !== undefined)
       return { brokerId, report: undefined, trouble: `it crashed: ${this.#error.message}` }
     const warning = this.#warning()
-    const refusal = this.#leased?.instance.reason
+    const lease = this.#broker?.isServing ? this.#restoring?.lease : undefined
+    const refusal = (this.#leased?.instance ?? lease)?.reason
     const minorWarning = openPortWarning(this.#privatePort)
     return {
       brokerId,
@@ -209,17 +217,19 @@ export class HostBroker {
     this.#waitingLog?.cancel()
     this.#stopped.abort(new Error('the broker stopped before it was ready'))
     const opened = this.#restarted?.then(() => this.#opened) ?? this.#opened
-    this.#stopping ??= opened.then(
-      async () => {
-        const limitMs = this.#error === undefined ? Math.max(lastPointMs, handOverMs) : undefined
-        const problem = await this.#leased?.close(limitMs)
-        await this.#membership[Symbol.asyncDispose]()
-        const left = await this.#broker?.stop(handOverMs)
-        return problem === undefined ? left : { problem, hasSurvivors: true }
-      },
-      // A restore may have taken the lease.
-      async () => void (await this.#leased?.close(releaseMs)),
-    )
+    this.#stopping ??= opened
+      .then(
+        async () => {
+          const limitMs = this.#error === undefined ? Math.max(lastPointMs, handOverMs) : undefined
+          const problem = await this.#leased?.close(limitMs)
+          await this.#membership[Symbol.asyncDispose]()
+          const left = await this.#broker?.stop(handOverMs)
+          return problem === undefined ? left : { problem, hasSurvivors: true }
+        },
+        // A restore may have taken the lease.
+        async () => void (await this.#leased?.close(releaseMs)),
+      )
+      .finally(() => this.#restoring?.lease[Symbol.asyncDispose]())
     return this.#stopping
   }
 
@@ -232,6 +242,11 @@ export class HostBroker {
     const settings = await prepareBackup(given, wanted, options)
     const { backup } = settings
     if (backup === undefined || backup.lease === false) return await this.#open(settings, options)
+    if (settings.join?.length) {
+      const { restoringCluster } = await import('./restoring-cluster.ts')
+      this.#restoring = await restoringCluster(settings, backup, this.#log, it => this.#fail(it))
+      return await this.#open(settings, options)
+    }
     this.#leased = new LeasedHost(settings, backup, options, error => this.#fail(error))
     await this.#leased.prepare(options.signal)
     await this.#open(settings, options)
@@ -294,15 +309,17 @@ export class HostBroker {
   async #open(settings: BrokerSettings, options: HostBrokerOptions): Promise<void> {
     const { signal } = options
     await adoptRestoredBroker(settings.dataDirectory)
-    const lease = this.#leased?.instance
+    const lease = this.#leased?.instance ?? this.#restoring?.lease
     this.#recovery ??= this.#newRecovery(settings, options)
     const onFailure = (error: unknown): void => {
-      if (!this.#recovery?.rejoins(this.#broker, error)) this.#fail(error)
+      // A restored cluster may have given this broker's id to another.
+      if (this.#restoring || !this.#recovery?.rejoins(this.#broker, error)) this.#fail(error)
     }
     this.#membership = await membershipOf(
       settings,
       options,
       lease,
+      this.#restoring,
       this.#recovery,
       this.#warning,
       onFailure,
@@ -324,6 +341,7 @@ export class HostBroker {
     await this.#leased?.instance.whenServing(this.#stopped.signal)
     await this.#opened
     await this.#whenUnfenced()
+    await this.#restoring?.lease.whenValid(this.#stopped.signal)
     this.#formed ??= this.#whenFormed()
     await this.#formed
   }
@@ -390,6 +408,7 @@ async function membershipOf(
   settings: BrokerSettings,
   options: HostBrokerOptions,
   lease: BrokerOptions['lease'],
+  restoring: RestoringCluster | undefined,
   recovery: RecoveryRestart,
   warning: () => string | undefined,
   onFailure: (error: unknown) => void,
@@ -443,7 +462,9 @@ async function membershipOf(
   const storage = await openStorage(settings, log, mode)
   return new Membership({
     join: settings.join,
-    expect: settings.mayBootstrap === false ? undefined : settings.expect,
+    expect: settings.mayBootstrap === false && !restoring ? undefined : settings.expect,
+    ...restoring,
+    adviceOnLoss: settings.backup && !restoring ? adviceOnLoss : undefined,
     useFlag: settings.useFlag,
     listen: settings.peers.listen,
     advertised: settings.peers.advertised,

@@ -41,7 +41,7 @@ interface StartOptions {
   readonly beforeTakeOver?: (() => Promise<string | undefined>) | undefined
 }
 
-const defaultLeaseMs = 20_000
+export const defaultLeaseMs = 20_000
 
 /** The pause before a running instance tries its store again, in ms. */
 const retryMs = 2_000

@@ -2,8 +2,15 @@
 // joins or founds one. All I/O is injected, so this runs in the simulator too.
 
 import type { Random } from '@klamm/base'
-import { ConfigError, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
+import {
+  ConfigError,
+  type Logger,
+  type StorageEngine,
+  TaskScope,
+  untilAborted,
+} from '@klamm/base/env'
 import { type Broker, type BrokerOptions, storedIdentity, storeIdentity } from '@klamm/broker'
+import type { ClusterLease, ClusterRestore } from '@klamm/broker/lease'
 import { firstDirectoryId } from '../directory/first-start.ts'
 import { type GenerationStore, generationInMemory } from '../directory/generation.ts'
 import { Fence } from '../peers/fence.ts'
@@ -50,6 +57,11 @@ export interface MembershipOptions extends SurveyEnv {
   readonly checkPorts?: () => Promise<void>
   /** Rejects if the instance must not run in this cluster. Called before the ids are stored. */
   readonly checkCluster?: (clusterId: string) => Promise<void>
+  /** Both are set with `backup.restoreIfEmpty`. The caller disposes of the lease. */
+  readonly restore?: ClusterRestore | undefined
+  readonly lease?: ClusterLease | undefined
+  /** What to do if all disks are lost, for an instance that finds no cluster. */
+  readonly adviceOnLoss?: string | undefined
   readonly onFailure: (error: unknown) => void
 }
 
@@ -80,7 +92,10 @@ export class Membership implements AsyncDisposable {
 
   /** Why the instance has no cluster yet. */
   get waitingFor(): string | undefined {
-    return this.#newcomer && `the data directory is empty: ${this.#newcomer.reason}`
+    if (this.#newcomer === undefined) return undefined
+    const { reason, seesMember } = this.#newcomer
+    const advice = seesMember ? undefined : this.#options.adviceOnLoss
+    return `the data directory is empty: ${reason}${advice ? `. ${advice}` : ''}`
   }
 
   get warning(): string | undefined {
@@ -103,6 +118,7 @@ export class Membership implements AsyncDisposable {
     const { storage, listen, join, expect, random } = this.#options
     await using stack = new AsyncDisposableStack()
     stack.defer(() => storage.close())
+    if (this.#options.restore) await this.#options.restore.prepare(storage)
     const stored = await storedIdentity(storage)
     if (stored !== undefined) {
       await this.#options.checkCluster?.(stored.clusterId)
@@ -120,6 +136,7 @@ export class Membership implements AsyncDisposable {
     await this.#options.checkPorts?.()
     const listener = await newcomer.listen(listen)
     this.#newcomer = newcomer
+    stack.use(this.#options.restore)
     const owned = stack.move()
     const entered = this.#enter(newcomer, signal).finally(() => listener.close())
     const opened = entered
@@ -133,17 +150,24 @@ export class Membership implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#tasks[Symbol.asyncDispose]()
     await this.#fenceWatch?.[Symbol.asyncDispose]()
+    if (this.#options.restore) await this.#options.restore[Symbol.asyncDispose]()
   }
 
   async #enter(newcomer: Newcomer, signal: AbortSignal): Promise<Admission> {
     const { storage, random, log, join } = this.#options
     const admission = await newcomer.enter(signal)
-    const { clusterId, brokerId, lineage } = admission
-    await this.#options.checkCluster?.(clusterId)
+    const { brokerId, lineage } = admission
+    const isFounder = admission.controller === undefined
+    const restore = isFounder ? this.#options.restore : undefined
+    if (restore === undefined) await this.#options.checkCluster?.(admission.clusterId)
     // Before the ids, so that a crash leaves no member without its generation.
     const before = this.#generations.read()
     if (before.lineage !== lineage || before.fencedBy) this.#generations.write({ lineage })
-    const isFounder = admission.controller === undefined
+    if (restore) newcomer.reason = 'restoring the backup'
+    const restored = restore && (await restore.fill(storage, signal))
+    const clusterId = restored?.clusterId ?? admission.clusterId
+    if (restored?.brokerId !== undefined)
+      return { ...admission, clusterId, brokerId: restored.brokerId }
     await storeIdentity(storage, {
       clusterId,
       brokerId,
@@ -158,7 +182,22 @@ export class Membership implements AsyncDisposable {
         'on their earlier disks, or restore a backup'
       log.warn('creating a new cluster, because no instance has data', { clusterId, result })
     }
-    return admission
+    return { ...admission, clusterId }
+  }
+
+  async #holdLease(broker: Broker, fence: Fence, signal: AbortSignal): Promise<void> {
+    const { lease, restore } = this.#options
+    // The broker reports its own failure.
+    const isReady = await untilAborted(
+      broker.ready().then(
+        () => true,
+        () => false,
+      ),
+      signal,
+    )
+    if (!isReady) return
+    lease?.hold(broker.quorum.image, fence.lineage, by => fence.replace(by))
+    await restore?.[Symbol.asyncDispose]()
   }
 
   async #open(
@@ -194,6 +233,8 @@ export class Membership implements AsyncDisposable {
     peers.serve(broker.quorum)
     this.#fenceWatch = failWhenFenced(watch, broker)
     if (join.length === 0) return broker
+    if (this.#options.lease)
+      this.#tasks.spawn('lease', signal => this.#holdLease(broker, fence, signal))
     this.#tasks.spawn('search for the original', signal =>
       original.run(() => broker.isServing, signal),
     )

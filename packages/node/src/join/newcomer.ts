@@ -2,7 +2,8 @@
 
 import { type Random, uuidFrom } from '@klamm/base'
 import { addressText, type ByteStream, type Listener, Notifier } from '@klamm/base/env'
-import type { Lineage } from '../directory/generation.ts'
+import type { ClusterRestore } from '@klamm/broker/lease'
+import { type Lineage, restoredLineage } from '../directory/generation.ts'
 import { receiveFirstFrame } from '../peers/first-frame.ts'
 import {
   guestFrame,
@@ -36,6 +37,8 @@ export interface NewcomerOptions extends SurveyEnv {
   readonly useFlag?: UseFlag | undefined
   readonly advertised: TcpAddress
   readonly random: Random
+  /** Set with `backup.restoreIfEmpty`. */
+  readonly restore?: ClusterRestore | undefined
 }
 
 /** The broker id of the instance that founds a cluster. */
@@ -66,6 +69,8 @@ export class Newcomer {
   #met: string | undefined
   /** What the instance is waiting for. */
   reason = 'looking for the other instances'
+  /** Whether the last survey reached a member of a cluster. */
+  seesMember = false
 
   constructor(options: NewcomerOptions) {
     this.#options = options
@@ -108,7 +113,7 @@ export class Newcomer {
     const step = nextStep(this.#own, expect, seen)
     if (step.kind === 'join') return this.#join(step.via, signal)
     if (step.kind === 'found') return this.#found(signal)
-    const isBereft = this.#met !== undefined && !seen.some(({ answer }) => answer.kind === 'member')
+    const isBereft = this.#met !== undefined && !this.seesMember
     this.reason = isBereft
       ? `waiting for cluster ${this.#met}, which no longer answers; if it is gone for good, ` +
         'restart this instance'
@@ -119,7 +124,10 @@ export class Newcomer {
 
   async #look(signal: AbortSignal): Promise<Seen[]> {
     const seen = await this.lookAround(signal)
+    // The backup's lease shows whether a cluster that no longer answers has ended.
+    if (this.#options.restore !== undefined) this.#met = undefined
     for (const { answer } of seen) if (answer.kind === 'member') this.#met = answer.clusterId
+    this.seesMember = seen.some(({ answer }) => answer.kind === 'member')
     return seen
   }
 
@@ -137,14 +145,26 @@ export class Newcomer {
   }
 
   async #found(signal: AbortSignal): Promise<Admission | undefined> {
+    const { random, restore } = this.#options
+    if (restore && this.#waitsFor(await restore.obstacleToFounding(signal))) return
     this.#become('founding')
     if (!(await this.#remainsFounder(signal))) return
-    const clusterId = uuidFrom(this.#options.random)
-    return { clusterId, brokerId: founderId, lineage: '', controller: undefined }
+    const lineage = restore
+      ? await restore.takeLease(it => restoredLineage(it, random), signal)
+      : ''
+    if (lineage === undefined) return
+    return { clusterId: uuidFrom(random), brokerId: founderId, lineage, controller: undefined }
+  }
+
+  #waitsFor(obstacle: string | undefined): boolean {
+    this.reason = obstacle ?? 'entering the cluster'
+    return obstacle !== undefined
   }
 
   async #join(via: readonly Seen[], signal: AbortSignal): Promise<Admission | undefined> {
+    const { restore } = this.#options
     this.#become('joining')
+    if (restore && this.#waitsFor(await restore.obstacleToJoining(signal))) return
     const { answer: member } = this.#options.random.pick(via)
     if (member.kind !== 'member' || member.controller === undefined) return undefined
     const { clusterId, lineage = '', controller } = member

@@ -66,6 +66,11 @@ export class Fence implements GenerationCheck {
     return mismatch(this.lineage, theirs)
   }
 
+  /** For a broker that learns from its backup's lease that the cluster was restored. */
+  replace(by: Lineage): void {
+    if (!this.signal.aborted) this.#change({ lineage: this.lineage, fencedBy: by })
+  }
+
   #change(next: StoredGeneration): void {
     this.#stored = next
     try {

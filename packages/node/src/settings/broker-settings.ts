@@ -105,10 +105,10 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
   const peers = peersOf(data, addresses)
   checkMetricsAccess(data)
   const isAlone = isFixed ? voters.size === 1 && voters.has(brokerId) : join.length === 0
-  if (data.backup?.restoreIfEmpty && !isAlone) {
+  if (data.backup?.restoreIfEmpty && !isAlone && (isFixed || data.backup.lease === false)) {
     throw new ConfigError(
-      'backup.restoreIfEmpty is only for a single instance: in a cluster, an instance with an ' +
-        'empty disk copies the data of the others. After the loss of all disks, run "klamm restore"',
+      'backup.restoreIfEmpty is only for a single instance, or for a cluster with join and ' +
+        'without backup.lease: false. Otherwise run "klamm restore" after the loss of all disks',
     )
   }
   // A broker that an application embeds with `startBroker` gets different defaults. A broker

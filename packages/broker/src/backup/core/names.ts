@@ -5,7 +5,7 @@
 //   HISTORY/points/TERM-ROUND-TIME-KIND     a manifest
 //   HISTORY/points/TERM-leased              empty: that term's controller held the lease
 //   HISTORY/data/TERM-ROUND-BROKER-NUMBER   batches and index pages
-//   HISTORY/lease/NUMBER                    which single instance may serve
+//   HISTORY/lease/NUMBER                    which single instance or cluster may serve
 //   HISTORY/owners/NUMBER                   the points that owners without a lease report
 //   HISTORY/writer/NUMBER                   which copy of an owner's disks may write
 //

@@ -1,4 +1,4 @@
-// The lease of a history says which single instance may serve (LEASE-1,
+// The lease of a history says which single instance or cluster may serve (LEASE-1, LEASE-5,
 // docs/internals/design/backup.md#the-lease). It is a log of entries, and the last one counts.
 // These rules say which entry an instance appends next.
 //
@@ -24,6 +24,11 @@ export interface Instance {
   readonly place?: DiskPlace | undefined
   /** For how long it serves after a renewal. Others go by the holder's value, not by their own. */
   readonly leaseMs: number
+  /**
+   * Set for a cluster. All brokers whose lineage begins with the holder's hold the lease together,
+   * so `klamm recover` keeps it. A restore takes it with a lineage that no broker has.
+   */
+  readonly lineage?: string | undefined
 }
 
 export interface Holder extends Instance {
@@ -32,6 +37,8 @@ export interface Holder extends Instance {
    * earlier holder, even of one whose manifests are still on their way to the store.
    */
   readonly term: number
+  /** A cluster's lineage after its recoveries. A restore extends it, so that clients follow. */
+  readonly recovered?: string | undefined
 }
 
 /** Every entry repeats the holder, or the last holder, so that earlier entries are never needed. */
@@ -52,13 +59,27 @@ export type LeaseEntry = {
     }
 )
 
+export interface ClusterTerms {
+  /** The Raft term. */
+  readonly term: number
+  /** The term of the restore that made the cluster; 0 without one. */
+  readonly restoreTerm: number
+}
+
 export type Goal =
   /** Appends nothing but the holder's answers. */
   | { readonly kind: 'watch' }
   /** Keeps asking whether the holder is alive, so that the lease of a dead one runs out. */
   | { readonly kind: 'probe' }
   /** Takes the lease for an empty disk. `term` is the highest in the backup. */
-  | { readonly kind: 'restore'; readonly term: number; readonly mayAsk: boolean }
+  | {
+      readonly kind: 'restore'
+      readonly term: number
+      readonly mayAsk: boolean
+      readonly lineage?: string
+    }
+  /** Holds the lease with the other brokers of a cluster, unless that has been replaced. */
+  | ({ readonly kind: 'share' } & ClusterTerms)
   /**
    * Takes the lease for a disk with data, of this Raft term, unless the data is outdated. While it
    * `declines`, it removes successors from the lease, and those that are alive ask again.
@@ -109,8 +130,22 @@ export function isHolderAlive({ entry, hasAsked }: Observed): boolean {
   return hasAsked && entry?.kind === 'held'
 }
 
-export function isHeldBy(entry: LeaseEntry | undefined, { runId }: Instance): boolean {
-  return entry !== undefined && entry.kind !== 'released' && entry.holder.runId === runId
+export function isHeldBy(entry: LeaseEntry | undefined, { runId, lineage }: Instance): boolean {
+  if (entry === undefined || entry.kind === 'released') return false
+  const { holder } = entry
+  if (lineage === undefined || holder.lineage === undefined) return holder.runId === runId
+  return lineage.startsWith(holder.lineage)
+}
+
+/** Whether a restore has taken the lease from the cluster of `self`. That is never undone. */
+export function isReplaced(observed: Observed, self: Instance, terms: ClusterTerms): boolean {
+  const { entry, hasHeld } = observed
+  if (entry === undefined || isHeldBy(entry, self)) return false
+  if (hasHeld) return true
+  // The cluster may have grown from the single instance that held the lease.
+  if (entry.holder.lineage === undefined) return terms.term < entry.holder.term
+  // Only `klamm restore` after the holder's restore has jumped past the holder's term.
+  return terms.restoreTerm < entry.holder.term + jumps.term
 }
 
 /** Whether `self` may take the lease without asking. */
@@ -154,6 +189,7 @@ export function isOutdated(observed: Observed, self: Instance, term: number): bo
 
 /** The entry that `self` appends now, if any. */
 export function nextEntry(observed: Observed, self: Instance, goal: Goal): LeaseEntry | undefined {
+  if (goal.kind === 'share') return sharedEntry(observed, self, goal)
   const { entry } = observed
   if (entry !== undefined && isHeldBy(entry, self)) {
     const { holder, successor } = entry
@@ -170,7 +206,8 @@ export function nextEntry(observed: Observed, self: Instance, goal: Goal): Lease
     const keepsDisk = goal.kind === 'serve' && entry !== undefined && isOwnDisk(observed, self)
     const above = entry === undefined ? 0 : entry.holder.term + 2 * jumps.term
     const term = keepsDisk ? entry.holder.term : Math.max(above, goal.term)
-    return { kind: 'held', holder: { ...self, term } }
+    const cluster = 'lineage' in goal && { lineage: goal.lineage }
+    return { kind: 'held', holder: { ...self, ...cluster, term } }
   }
   if (goal.kind === 'serve' && isElsewhere(observed, self)) {
     const asked = question(observed, undefined)
@@ -178,6 +215,32 @@ export function nextEntry(observed: Observed, self: Instance, goal: Goal): Lease
   }
   const mayAsk = goal.kind === 'serve' || (goal.kind === 'restore' && goal.mayAsk)
   return question(observed, mayAsk ? self.runId : undefined)
+}
+
+/** A cluster never hands over, so its answers name no successor. */
+function sharedEntry(
+  observed: Observed,
+  self: Instance,
+  own: ClusterTerms,
+): LeaseEntry | undefined {
+  const { entry } = observed
+  if (entry === undefined || !isHeldBy(entry, self)) {
+    if (isReplaced(observed, self, own)) return undefined
+    if (!isFree(observed, self)) return question(observed, undefined)
+    return { kind: 'held', holder: { ...self, term: Math.max(own.term, entry?.holder.term ?? 0) } }
+  }
+  const { holder } = entry
+  // A restore must wait for the broker whose lease lasts longest.
+  const leaseMs = Math.max(holder.leaseMs, self.leaseMs)
+  const isRecovered = (self.lineage ?? '').length > lineageOf(holder).length
+  if (entry.kind === 'held' && leaseMs === holder.leaseMs && !isRecovered) return undefined
+  const recovered = isRecovered ? self.lineage : holder.recovered
+  return { kind: 'held', holder: { ...holder, leaseMs, recovered } }
+}
+
+/** The latest lineage that clients of the holder may have met. */
+export function lineageOf(holder: Holder | undefined): string {
+  return holder?.recovered ?? holder?.lineage ?? ''
 }
 
 function question(

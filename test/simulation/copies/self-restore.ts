@@ -1,0 +1,251 @@
+// Empty instances with `backup.restoreIfEmpty` start after a cluster has ended, or while they are
+// cut off from it.
+//
+// LEASE-5 they restore only if no broker answers, and the old cluster then acknowledges nothing
+// LEASE-6 after the loss of all disks the service returns, with its last point and three replicas
+
+import { type Random, seededRandom } from '@klamm/base'
+import { addressText, ConfigError, ObjectStoreError } from '@klamm/base/env'
+import { openBroker } from '@klamm/broker'
+import { ClusterLease, ClusterRestore } from '@klamm/broker/lease'
+import { Kafka, string } from '@klamm/client'
+import { SimObjectStore, SimWorld } from '@klamm/sim'
+import { ClusterNetwork } from '../../../packages/node/src/join/cluster-network.ts'
+import { Fleet, peerPort, type Site } from '../elastic/fleet.ts'
+import { scenarioOf } from '../elastic/scenario.ts'
+import { configOf } from '../elastic/simulation.ts'
+import type { RunResult } from '../seeds.ts'
+import { demand } from '../violation.ts'
+
+/**
+ * - `lost`: all disks are lost, twice, and the instance that restores may crash.
+ * - `cutOff`: the old cluster lives, also through an outage of the store.
+ * - `unleased`: likewise, but it lacks the option.
+ * - `isolated`: it reaches neither the new instances nor the store.
+ * - `rivals`: it has ended, and two sets of instances that cannot see each other start together.
+ */
+export const disasters = ['lost', 'cutOff', 'unleased', 'isolated', 'rivals'] as const
+export type Disaster = (typeof disasters)[number]
+
+const leaseMs = 4_000
+const slots = [1, 2, 3]
+const topic = 'orders'
+
+interface Service {
+  readonly fleet: Fleet
+  readonly kafka: Kafka
+  /** The acknowledged records, with the times at which they were sent. */
+  readonly acked: { readonly value: string; readonly sentMs: number }[]
+}
+
+export async function simulateSelfRestore(
+  seed: number,
+  disaster: Disaster = seededRandom(`disaster ${seed}`).pick(disasters),
+  withText = false,
+): Promise<RunResult & { readonly restores: number }> {
+  const trace = { keepLines: withText ? 2_000_000 : 0 }
+  const world = new SimWorld({ seed, trace, disk: { capacityBytes: 1_000_000_000 } })
+  const run = new Run(world, seed)
+  const failure = await run.go(disaster).then(
+    () => undefined,
+    (error: Error) => error,
+  )
+  const restores = run.takeOversMs.length
+  return { failure, restores, traceHash: world.trace.hash, trace: world.trace.lines() }
+}
+
+class Run {
+  /** When a restore stored its first point. */
+  readonly takeOversMs: number[] = []
+  readonly #world: SimWorld
+  readonly #seed: number
+  readonly #random: Random
+  readonly #bucket: SimObjectStore
+  readonly #fleets: Fleet[] = []
+
+  constructor(world: SimWorld, seed: number) {
+    this.#world = world
+    this.#seed = seed
+    this.#random = world.random('disaster')
+    this.#bucket = new SimObjectStore(world.scheduler, world.random('objects'))
+    this.#bucket.onChange = ({ key, bytes }) => {
+      if (bytes && /points\/\d+-0+-/.test(key)) this.takeOversMs.push(world.scheduler.nowMs)
+    }
+  }
+
+  async go(disaster: Disaster): Promise<void> {
+    const old = this.#start('old-', disaster !== 'unleased')
+    await this.#checkServes(old, [])
+    const saved = await this.#save(old)
+    switch (disaster) {
+      case 'lost':
+        await this.#loseDisks(old, saved)
+        return await this.#loseDisks(old, [...saved, ...(await this.#save(old))])
+      case 'cutOff':
+      case 'unleased':
+        return await this.#cutOff(old, saved)
+      case 'isolated':
+        return await this.#isolate(old, saved)
+      case 'rivals':
+        return await this.#race(old, saved)
+    }
+  }
+
+  async #loseDisks(service: Service, saved: readonly string[]): Promise<void> {
+    const { fleet } = service
+    const random = this.#random
+    const before = this.takeOversMs.length
+    fleet.remove(1, 'process')
+    fleet.remove(2, 'process')
+    // A replacement may still meet the last broker.
+    await this.#runFor(3_000)
+    fleet.add()
+    await this.#runFor(random.pick([0, 1_000]))
+    fleet.remove(3, 'process')
+    for (const _ of slots) fleet.add()
+    if (random.below(2) === 0) {
+      const isRestoring = (slot: number) =>
+        fleet.instances.get(slot)?.process?.membership.waitingFor?.includes('restoring')
+      await this.#until('no instance restores', () => slots.some(isRestoring), 10)
+      const slot = slots.find(isRestoring) ?? 1
+      await this.#runFor(random.below(300))
+      fleet.crash(slot, 'power')
+      fleet.start(slot)
+    }
+    await this.#until('nothing is restored', () => this.takeOversMs.length > before)
+    service.acked.length = 0
+    await this.#checkServes(service, saved)
+  }
+
+  async #cutOff(old: Service, saved: readonly string[]): Promise<void> {
+    const next = this.#start('new-')
+    await this.#runFor(this.#random.below(2 * leaseMs))
+    this.#bucket.setFaults({ isDown: true })
+    await this.#runFor(3 * leaseMs)
+    this.#bucket.setFaults()
+    await this.#runFor(4 * leaseMs)
+    demand('LEASE-5', next.fleet.brokers.length === 0, () => 'a living cluster was replaced')
+    await this.#checkServes(old, saved)
+    const all = [...saved, ...(await this.#save(old))]
+    for (const slot of slots) old.fleet.remove(slot, 'process')
+    await this.#checkServes(next, all)
+  }
+
+  async #isolate(old: Service, saved: readonly string[]): Promise<void> {
+    const next = this.#start('new-')
+    await this.#runFor(this.#random.below(leaseMs))
+    for (const slot of slots) this.#bucket.unreachableFrom.add(old.fleet.node(slot).name)
+    await this.#checkServes(next, saved)
+    if (this.#random.below(2) === 0) {
+      for (const slot of slots) old.fleet.crash(slot, 'process')
+      for (const slot of slots) old.fleet.start(slot)
+    }
+    this.#bucket.unreachableFrom.clear()
+    await this.#runFor(3 * leaseMs)
+    const late = old.acked.find(({ sentMs }) => sentMs > (this.takeOversMs[0] ?? 0))
+    demand('LEASE-5', late === undefined, () => `${late?.value} was taken after the restore`)
+    demand('LEASE-5', old.fleet.brokers.length === 0, () => 'the old brokers do not stop')
+    await this.#loseDisks(next, [...saved, ...(await this.#save(next))])
+  }
+
+  async #race(old: Service, saved: readonly string[]): Promise<void> {
+    for (const slot of slots) old.fleet.remove(slot, 'process')
+    const rivals = [this.#start('a-'), this.#start('b-')]
+    this.#bucket.setFaults({ delayMs: 50, lostResponseRate: 0.01, lateRate: 0.05, timeoutMs: 300 })
+    await this.#runFor(3 * leaseMs)
+    this.#bucket.setFaults()
+    const serving = () => rivals.filter(({ acked }) => acked.length > 0)
+    await this.#until('neither serves', () => serving().length > 0)
+    await this.#runFor(2 * leaseMs)
+    demand('LEASE-5', serving().length === 1, () => 'two clusters were restored')
+    for (const each of serving()) await this.#checkServes(each, saved)
+  }
+
+  /** Resolves with the records so far, when a point has them. */
+  async #save({ fleet, acked }: Service): Promise<string[]> {
+    const values = acked.map(({ value }) => value)
+    for (let i = 0; i < 2; i++) {
+      const pointMs = () => fleet.controller?.report().backup?.pointMs ?? 0
+      const beforeMs = pointMs()
+      await this.#until('no point is made', () => pointMs() > beforeMs)
+    }
+    return values
+  }
+
+  async #checkServes({ fleet, kafka, acked }: Service, saved: readonly string[]): Promise<void> {
+    const count = acked.length
+    await this.#until('no record is acknowledged', () => acked.length > count + 2)
+    await this.#until('the data has fewer than three replicas or voters', () => {
+      const { image, status } = fleet.controller?.quorum ?? {}
+      const isFull = image?.topics.byName(topic)?.partitions.every(({ isr }) => isr.length === 3)
+      return isFull === true && status?.configuration.voters.length === 3
+    })
+    const missing = new Set([...saved, ...acked.map(({ value }) => value)])
+    const all = { topics: [topic], partitions: 'all', fromBeginning: true } as const
+    void (async () => {
+      await using consumer = kafka.consumer({ ...all, value: string() })
+      for await (const { value } of consumer.messages())
+        if (missing.delete(`${value}`) && missing.size === 0) return
+    })().catch(error => fleet.failures.push(error))
+    await this.#until('acknowledged records are missing', () => missing.size === 0)
+  }
+
+  /** Three instances, and an application without a disk that outlives them. */
+  #start(prefix: string, restores = true): Service {
+    const { scheduler } = this.#world
+    const shape = { slots, expect: 3, dataBrokers: 3, dnsLagMs: 200 }
+    const scenario = { ...scenarioOf(this.#seed, 0), ...shape }
+    const config = new Map(configOf(scenario))
+    config.delete('klamm.autopilot.replace.after.ms')
+    const fleet = new Fleet(this.#world, scenario, config, this.#site(prefix, restores))
+    this.#fleets.push(fleet)
+    for (const _ of slots) fleet.add()
+    const env = this.#world.node(`${prefix}application`).start()
+    const join = fleet.joinHosts.map(host => ({ kind: 'tcp', host, port: peerPort }) as const)
+    const network = new ClusterNetwork({ ...env, sockets: env.peers, resolve: fleet.resolve, join })
+    const kafka = new Kafka({ brokers: join.map(addressText), env: { ...env, network } })
+    const acked: Service['acked'] = []
+    const producer = kafka.producer()
+    void (async () => {
+      for (let i = 0; ; i++) {
+        const [value, sentMs] = [`${prefix}${i}`, scheduler.nowMs]
+        const [sent] = await Promise.allSettled([producer.send({ topic, messages: [{ value }] })])
+        if (sent.status === 'fulfilled') acked.push({ value, sentMs })
+        await env.clock.sleep(300)
+      }
+    })()
+    return { fleet, kafka, acked }
+  }
+
+  #site(prefix: string, restores: boolean): Site {
+    const restoring: Site['restoring'] = (env, { name }, onFailure) => {
+      const store = this.#bucket.view(env.clock, name)
+      const options = { ...env, store, leaseMs, onFailure, zone: undefined, mayBootstrap: true }
+      return { lease: new ClusterLease(options), restore: new ClusterRestore(options) }
+    }
+    return {
+      prefix,
+      ...(restores && { restoring }),
+      openBroker: (env, options, { name }) =>
+        openBroker(
+          { ...env, objects: this.#bucket.view(env.clock, name) },
+          { ...options, backup: { intervalMs: 1_000 }, place: { id: name, name } },
+        ),
+    }
+  }
+
+  async #until(problem: string, isDone: () => boolean, stepMs = 250): Promise<void> {
+    for (let waitedMs = 0; !isDone(); waitedMs += stepMs) {
+      demand('LEASE-6', waitedMs < 90_000, () => problem)
+      await this.#runFor(stepMs)
+    }
+  }
+
+  /** A start that fails on the store is repeated, as a platform would. */
+  async #runFor(durationMs: number): Promise<void> {
+    await this.#world.scheduler.runFor(durationMs)
+    const failures = this.#fleets.flatMap(each => each.failures)
+    const bug = failures.find(it => !(it instanceof ObjectStoreError || it instanceof ConfigError))
+    if (bug !== undefined) throw bug
+  }
+}
