@@ -45,6 +45,7 @@ export const slow: readonly string[] = [
     ...['explain', 'new-partitions', 'recreated-topics', 'regressions', 'wrong-clock'],
     ...['reads/replays', 'jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
     ...[
+      'copies/self-restore',
       'aim/bugs',
       'aim/real-calls',
       'aim/reports',

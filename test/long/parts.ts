@@ -156,6 +156,7 @@ function deploys(full: boolean): Part {
   const further = [
     ...['blue-green-3', 'stop-all', 'single-instance', 'copies', 'previews', 'readme-turborepo'],
     ...['readme-new-disks-idle', 'readme-kept-disks', 'readme-kept-disks-idle', 'event-rejects'],
+    'lost-disks',
   ]
   const scenarios = ['readme-variables-only', 'readme-new-disks', ...(full ? further : [])]
   return {

@@ -50,6 +50,8 @@ export class Platform implements AsyncDisposable {
   readonly #running = new Map<Instance, Process>()
   readonly #children = new Set<ChildProcess>()
   readonly #failures: string[] = []
+  /** The jobs that were added too shortly before the loss of all disks. */
+  #unsaved: ReadonlySet<unknown> = new Set()
   #orders: Orders | undefined
   #created = 0
   /** Set until a job that kills its instances is a dead letter. */
@@ -161,6 +163,17 @@ export class Platform implements AsyncDisposable {
     for (const { dataDirectory } of instances) rmSync(dataDirectory, { recursive: true })
   }
 
+  /** Kills the instances and deletes their disks. Jobs from before `save` must survive that. */
+  async lose(instances: readonly Instance[], save: () => Promise<unknown>): Promise<void> {
+    const saved = readLedger(this.#ledger).added
+    await save()
+    const children = instances.flatMap(each => this.#running.get(each)?.child ?? [])
+    for (const each of instances) this.#running.delete(each)
+    await Promise.all(children.filter(it => it.kill('SIGKILL')).map(it => once(it, 'exit')))
+    for (const { dataDirectory } of instances) rmSync(dataDirectory, { recursive: true })
+    this.#unsaved = new Set([...readLedger(this.#ledger).added].filter(job => !saved.has(job)))
+  }
+
   /** Adds the job, and replaces each instance that it kills after `delay`, until it is dead. */
   async runKillingJob(death: Death, delay: () => Promise<void>): Promise<void> {
     const replacements: Promise<void>[] = []
@@ -200,7 +213,7 @@ export class Platform implements AsyncDisposable {
 
   /** Waits until the service takes new jobs, and every acknowledged job has run. */
   async checkJobs(): Promise<string> {
-    const expected = [...readLedger(this.#ledger).added]
+    const expected = [...readLedger(this.#ledger).added].filter(job => !this.#unsaved.has(job))
     this.#request({ kind: 'drain' })
     let progress = { missing: Number.POSITIVE_INFINITY, atMs: 0 }
     await this.#timed('all jobs run', () => {

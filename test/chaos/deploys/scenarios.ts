@@ -5,6 +5,7 @@ import { badBuild } from './scenarios/bad-build.ts'
 import { blueGreen } from './scenarios/blue-green.ts'
 import { copiedBackup, copies } from './scenarios/copies.ts'
 import { killingJob } from './scenarios/killing-job.ts'
+import { lostDisks } from './scenarios/lost-disks.ts'
 import { previews } from './scenarios/previews.ts'
 import { rollback } from './scenarios/rollback.ts'
 import { rolling } from './scenarios/rolling.ts'
@@ -24,6 +25,7 @@ export const scenarios: Readonly<Record<string, (platform: Platform) => Promise<
   'event-rejects': platform => killingJob(platform, 'rejection', 'event'),
   'two-builds': twoBuilds,
   'stop-all': platform => stopAll(platform, 3),
+  'lost-disks': lostDisks,
   'single-instance': singleInstance,
   'bad-build-1': platform => badBuild(platform, 1),
   'bad-build-3': platform => badBuild(platform, 3),

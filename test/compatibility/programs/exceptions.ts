@@ -11,6 +11,18 @@ function following(cause: Cause, all: readonly Omit<Exception, keyof Cause>[]): 
 }
 
 export const exceptions: readonly Exception[] = [
+  ...[
+    {
+      releases: ['0.3.0', '0.4.0', '0.5.0', '0.6.0'],
+      file: 'test/integration/restore-if-empty.test.ts',
+    },
+    { releases: ['0.7.0'], file: 'test/integration/backup/restore-if-empty.test.ts' },
+  ].map(place => ({
+    ...place,
+    corrected: 'A cluster refused restoreIfEmpty, and so stayed down after the loss of its disks.',
+    was: "await expect(instance('refused', member))",
+    now: "await expect(instance('refused', { ...member, backup: { ...backupIn('refused'), lease: false } })).rejects.toThrow('only for a single instance')",
+  })),
   {
     releases: ['0.3.0', '0.4.0'],
     file: 'test/integration/interop/queue-scenarios.ts',

@@ -8,7 +8,8 @@ import type { Kafka } from '@klamm/client'
 import { type BrokerOptions, type ClusterSpec, startBroker, startCluster } from '@klamm/cluster'
 import { openObjectStore } from '@klamm/node/objects/open-object-store'
 import { restoreDirectory } from '@klamm/node/objects/restore-directory'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { freePorts } from '../free-ports.ts'
 import { testCluster } from '../test-cluster.ts'
 
 const root = temporaryDirectory()
@@ -155,9 +156,45 @@ test('a store that cannot be read does not count as empty', async () => {
   expect(readdirSync(dataDirectory).filter(name => !name.startsWith('.'))).toEqual([])
 })
 
-test('the option is refused for one of several instances, and without a disk', async () => {
+test('three instances restore their cluster, and one with an old disk joins it anew', async () => {
+  const first = await freePorts(3)
+  const addresses = [0, 1, 2].map(i => `127.0.0.1:${first + i}`)
+  const start = (i: number, dataDirectory = newDisk()) =>
+    instance('three', {
+      dataDirectory,
+      join: addresses.join(),
+      expect: 3,
+      peers: { listen: addresses[i], secret: 's'.repeat(32) },
+      backup: { ...backupIn('three'), leaseMs: 5_000 },
+    })
+  const oldDisk = newDisk()
+  const old = await Promise.all([start(0), start(1), start(2, oldDisk)])
+  onTestFinished(async () => void (await Promise.allSettled(old.map(each => each.close()))))
+  await Promise.all(old.map(each => each.ready()))
+  expect(await append(old[0].client())).toBe(0)
+  await old[0].client().admin().backUpNow()
+  await Promise.allSettled(old.map(each => each.close()))
+
+  const next = await Promise.all([start(0), start(1), start(2)])
+  onTestFinished(async () => void (await Promise.allSettled(next.map(each => each.close()))))
+  await Promise.all(next.map(each => each.ready()))
+  expect(next[0].clusterId).toBe(old[0].clusterId)
+  expect(await append(next[1].client())).toBe(1)
+
+  await next[2].close()
+  await expect(start(2, oldDisk)).rejects.toThrow('fenced')
+  next[2] = await start(2, oldDisk)
+  await next[2].ready()
+  expect(await append(next[2].client())).toBe(2)
+  expect(readdirSync(oldDisk)).toContain('.replaced')
+}, 240_000)
+
+test('the option is refused for a cluster without a lease, and without a disk', async () => {
   const member = { join: '127.0.0.1:9192', expect: 3, peers: { secret: 's'.repeat(32) } }
-  await expect(instance('refused', member)).rejects.toThrow('only for a single instance')
+  const backup = { ...backupIn('refused'), lease: false }
+  await expect(instance('refused', { ...member, backup })).rejects.toThrow(
+    'only for a single instance',
+  )
   const spec = { backup: backupIn('refused') }
   await expect(startCluster(spec)).rejects.toThrow('needs a data directory')
 })

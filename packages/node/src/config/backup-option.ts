@@ -31,12 +31,12 @@ export interface BackupOptions {
   readonly retentionMs?: number | undefined
   /**
    * Restores the newest point at the start, if the data directory is empty. A single instance takes
-   * over from one that is still running. For `startCluster`, the previous run must have ended.
-   * Default: false.
+   * over from one that is still running. With `join`, that happens only if no instance of the
+   * cluster is left. For `startCluster`, the previous run must have ended. Default: false.
    */
   readonly restoreIfEmpty?: boolean | undefined
   /**
-   * For a single instance with `restoreIfEmpty`: how long it serves without reaching the store, and
+   * With `restoreIfEmpty`: how long an instance serves without reaching the store, and
    * so how long its successor waits after a crash, in ms. Default: 20 seconds.
    */
   readonly leaseMs?: number | undefined
@@ -109,8 +109,8 @@ const fields = z.strictObject(
       .boolean()
       .optional()
       .describe(
-        'Restores the newest point at the start, if the data directory is empty. Only for a ' +
-          'single instance, or a cluster on one host whose previous run has ended.',
+        'Restores the newest point at the start, if the data directory is empty. With `join`, ' +
+          'only if no instance of the cluster is left. On one host, the previous run must have ended.',
       ),
     leaseMs: z
       .number()
@@ -119,7 +119,7 @@ const fields = z.strictObject(
       .max(3_600_000)
       .optional()
       .describe(
-        'For a single instance with `restoreIfEmpty`: for how many milliseconds it serves without ' +
+        'With `restoreIfEmpty`: for how many milliseconds an instance serves without ' +
           'reaching the store, and so how long its successor waits after a crash. Default: 20 seconds.',
       ),
     lease: z
