@@ -26,6 +26,9 @@ const runtimeBytes = 144 * mebibyte
 /** The division of the budget after `runtimeBytes`. */
 const parts = { state: 0.45, buffers: 0.3, garbage: 0.25 } as const
 
+/** The budget after `runtimeBytes` whose slack holds one read thread, of about 10 MiB. */
+const bytesPerReadThread = 112 * mebibyte
+
 /** Enough state for the internal topics and a few queues, however small the heap is. */
 const minStateBytes = 16 * mebibyte
 
@@ -107,6 +110,8 @@ export type MemoryLimits = Readonly<Record<StateLimit | keyof typeof bufferShare
    * the bytes of requests in progress.
    */
   readonly waitingBatchBytes: number
+  /** The threads that may read old batches. Four saturate a cloud volume. */
+  readonly readThreads: number
   /** How much dead memory may wait for the garbage collector. */
   readonly garbageBytes: number
   /** The most that state, buffers and garbage should use together. */
@@ -140,6 +145,7 @@ export function memoryLimits(
       Math.max(requests + buffers.detachedBatches, waitingBatchRange.min),
       waitingBatchRange.max,
     ),
+    readThreads: Math.min(4, Math.floor(usableBytes / bytesPerReadThread)),
     ceilingBytes: usableBytes,
     garbageBytes: Math.floor(Math.min(usableBytes * parts.garbage, maxGarbageBytes)),
   }

@@ -93,7 +93,7 @@ export async function openBroker(env: Env, given: BrokerOptions): Promise<Broker
   const storeSizes = {
     cacheBytes: limits.tailCache,
     readCacheBytes: limits.readCache,
-    readsDirectly: limits.totalBytes < 256 * 1024 * 1024,
+    readThreads: limits.readThreads,
     indexCacheBytes: limits.indexCache,
     ...options.storeSizes,
   }

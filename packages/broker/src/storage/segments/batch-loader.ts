@@ -24,7 +24,8 @@ const ignore = (): void => {}
 
 export interface LoaderOptions extends BlockReaderOptions {
   readonly pages: IndexPages
-  readonly readsDirectly: boolean
+  readonly readCacheBytes: number | undefined
+  readonly readThreads: number | undefined
 }
 
 /** A position in a log, and the bytes of the request before it. */
@@ -48,9 +49,8 @@ export class BatchLoader {
   readonly #pages = new Map<IndexChunk, Set<() => void>>()
 
   constructor(options: LoaderOptions) {
-    const { engine, clock, readCacheBytes = 32 * mebibyte } = options
-    // Each load takes a thread, which a broker with little memory cannot afford.
-    const maxRunning = Math.min(4, Math.max(1, Math.floor(readCacheBytes / mebibyte)))
+    const { engine, clock, readCacheBytes = 32 * mebibyte, readThreads = 4 } = options
+    const maxRunning = Math.max(1, Math.min(readThreads, Math.floor(readCacheBytes / mebibyte)))
     this.#options = options
     this.#blockBytes = Math.min(blockLimits.bytes, readCacheBytes / 8)
     this.#maxLoadBytes = Math.floor(readCacheBytes / 3)
@@ -66,7 +66,7 @@ export class BatchLoader {
 
   get isOn(): boolean {
     const { engine, clock } = this.#options
-    if (this.#options.readsDirectly) return false
+    if (this.#options.readThreads === 0) return false
     return engine.reads !== undefined && clock !== undefined && !this.#reader.isClosed
   }
 
@@ -236,7 +236,6 @@ export class BatchLoader {
   /** False also for the pages of the tail, and of a small store whose reads have not waited. */
   #isPageOnDisk(chunk: IndexChunk): boolean {
     if (!chunk.isEvicted || chunk.appended(chunk.end - 1) !== undefined) return false
-    if (this.#reader.avoidsThreads) return this.allowance.isCold
     return this.allowance.isCold || !this.#options.segments.areAllRecent
   }
 

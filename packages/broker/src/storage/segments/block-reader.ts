@@ -20,7 +20,6 @@ export interface BlockReaderOptions {
   /** See `SegmentStore.endSequence`. */
   readonly endSequence: () => number
   readonly onFailure: (error: unknown) => void
-  readonly readCacheBytes: number | undefined
 }
 
 export class BlockReader {
@@ -46,11 +45,6 @@ export class BlockReader {
     this.#queue = queue
   }
 
-  /** A thread takes much of a small memory budget, so there only a miss starts one. */
-  get avoidsThreads(): boolean {
-    return (this.#options.readCacheBytes ?? Number.POSITIVE_INFINITY) < 2 * 1024 * 1024
-  }
-
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -64,7 +58,6 @@ export class BlockReader {
   isRecent(sequence: number): boolean {
     const { engine, segments } = this.#options
     if (engine.reads?.isUncached === true) return false
-    if (this.avoidsThreads) return sequence >= this.#missSequence
     return sequence >= Math.max(this.#missSequence, segments.recentSequence)
   }
 

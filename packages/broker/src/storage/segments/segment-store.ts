@@ -155,7 +155,7 @@ class Store implements SegmentStore {
     })
     const loader = new BatchLoader({
       ...{ engine, segments, pages, clock: options.clock, readCacheBytes: options.readCacheBytes },
-      readsDirectly: options.readsDirectly === true,
+      readThreads: options.readThreads,
       endSequence: () => this.endSequence,
       onFailure: error => this.#queue.fail(error),
     })

@@ -119,8 +119,8 @@ export interface StoreSizes {
   readonly cacheBytes?: number
   /** The memory for batches that are loaded ahead of their readers. 32 MiB by default. */
   readonly readCacheBytes?: number
-  /** Set if there is no memory for a read thread. Reads then wait for the disk. */
-  readonly readsDirectly?: boolean
+  /** How many loads may run at a time; 4 by default. With 0, reads wait for the disk. */
+  readonly readThreads?: number
   /** Size of the cache of batch index pages, over all logs. 16 MiB by default. */
   readonly indexCacheBytes?: number
   /**
