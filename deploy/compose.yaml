@@ -31,9 +31,10 @@ services:
       NODE_ENV: production
       KLAMM_BROKER_JOIN: api:9192
       KLAMM_BROKER_PEERS_SECRET: ${PEERS_SECRET:?}
-    # This also stops the worker first, while the broker can still store its results.
+    # This also stops the worker first, while the broker can still store its results. Without
+    # `restart`, an `up` with a new image would stop the API first.
     depends_on:
-      api: { condition: service_healthy }
+      api: { condition: service_healthy, restart: true }
     restart: unless-stopped
     stop_grace_period: 30s
 volumes:

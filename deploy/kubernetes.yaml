@@ -1,6 +1,5 @@
 # Brokers as a StatefulSet that may be scaled; see docs/run/scaling.md. The Secret `klamm` is in
-# docs/run/several-machines.md. To run your own service instead, change `image` and `command`, and
-# point the probes to its port: the program of docs/run/service.md reads the same variables.
+# docs/run/several-machines.md. For brokers inside your own service, see kubernetes-service.yaml.
 apiVersion: v1
 kind: Service
 metadata:
@@ -82,8 +81,7 @@ spec:
             - { name: clients, containerPort: 9092 }
             - { name: peers, containerPort: 9192 }
             - { name: metrics, containerPort: 9404 }
-          # Ready means that the data is replicated, so the next pod may be replaced. If the pod
-          # serves your own routes, use /startupz, which keeps them reachable without a quorum.
+          # Ready means that the data is replicated, so the next pod may be replaced.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 2

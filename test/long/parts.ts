@@ -169,7 +169,7 @@ function deploys(full: boolean): Part {
 function recipes(full: boolean): Part[] {
   const further = [
     ...['node-http', 'express', 'fastify', 'nextjs-start'],
-    ...['sveltekit', 'sveltekit-bundled', 'worker', 'compose'],
+    ...['sveltekit', 'sveltekit-bundled', 'worker', 'compose', 'without-workers'],
   ]
   return ['nextjs', 'nestjs', ...(full ? further : [])].map(name => ({
     name: `recipe-${name}`,

@@ -24,6 +24,8 @@ const table = {
   workersOwnDeclarations: row(false, true),
   /** `readOutput` also restores the types that have a form in JSON, such as Date. */
   sendsAllOutputTypes: row(false, true),
+  /** In ms, also for topics: how long a call waits for the cluster to store what it sends. */
+  sendTimeout: row<number | false>(false, 15_000, '0.8'),
 
   // Steps.
   replay: row<'exact' | undefined>(undefined, 'exact'),
@@ -67,6 +69,8 @@ const table = {
   infersLifecycle: row(true, false),
   /** The broker of `startBroker` shuts its process down on a signal. */
   handleSignals: row(false, true),
+  /** A shutdown ends upgraded connections once requests and jobs are done. */
+  endsWebSockets: row(false, true, '0.8'),
   /** Data that was left behind has an exit code of its own. */
   hasDataExitCode: row(false, true),
   /** A process exits if its data directory is gone, or its broker cannot be restarted. */

@@ -27,6 +27,8 @@ export interface OwnedClient {
   readonly closeOverrunMs?: number
   /** @private */
   readonly unlimitedClose?: UnlimitedClose
+  /** @private Whether it has stopped before a broker confirmed how some of its jobs ended. */
+  readonly hasUnconfirmedResults?: () => boolean
   /** Closes the client's connections immediately. */
   destroy(): Promise<void>
 }

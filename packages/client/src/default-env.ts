@@ -38,6 +38,7 @@ export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number
     weakReference: env.random === undefined ? weakReference : undefined,
     process: env.process ?? (env.random === undefined ? thisProcess() : undefined),
     localBrokerId: env.localBrokerId,
+    brokerOwnerId: env.brokerOwnerId,
     probe: env.probe,
     startProblem: env.startProblem,
   }

@@ -21,6 +21,8 @@ export interface ClientEnv {
     | undefined
   /** @private The id of the broker that may end with this process; -1 if there is none yet. */
   readonly localBrokerId?: (() => number) | undefined
+  /** @private Names this process, if no other can run that broker until its workers have ended. */
+  readonly brokerOwnerId?: (() => string | undefined) | undefined
   /** @private Set in a program of `simulate`. */
   readonly probe?: ClientProbe | undefined
   /** @private For `startBroker`: what its instance waits for, until it has been ready once. */

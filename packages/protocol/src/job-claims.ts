@@ -83,7 +83,8 @@ export type JobOutcome = { readonly claim: Claim } & (
 /**
  * Reports outcomes, renews all of the worker's claims, and claims jobs. A request ends the wait of
  * the worker's previous one. A worker that is silent for `lockMs`, or for 5 s after its connection
- * has closed, loses its claims. A new leader grants a full `lockMs`.
+ * has closed, loses its claims. A new leader grants a full `lockMs`, until it learns that the
+ * worker's process has ended.
  */
 export interface ClaimJobsBody {
   /** Unique for the life of the worker. */

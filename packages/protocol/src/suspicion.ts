@@ -13,10 +13,16 @@ export type Suspicion = (typeof suspicions)[keyof typeof suspicions]
 
 /**
  * The id of a job store's worker ends with the id of the broker in its process, if there is one.
- * Brokers before 0.5.0 take that as any other id.
+ * Brokers before 0.5.0 take that as any other id. `ownerId`, in lower-case letters and digits,
+ * names the process if that has locked the broker's directory. Brokers before 0.8.0 ignore it.
  */
-export function workerIdOn(id: string, brokerId = -1): string {
-  return brokerId < 0 ? id : `${id}@${brokerId}`
+export function workerIdOn(id: string, brokerId = -1, ownerId?: string): string {
+  if (brokerId < 0) return id
+  return ownerId === undefined ? `${id}@${brokerId}` : `${id}~${ownerId}@${brokerId}`
+}
+
+export function ownerOfWorker(id: string): string | undefined {
+  return /~([0-9a-z]{1,16})@\d{1,10}$/.exec(id)?.[1]
 }
 
 export function brokerOfWorker(id: string): number | undefined {

@@ -155,3 +155,75 @@ test('a worker that starts after the signal does not crash the shutdown', async 
   const { end, stderr } = await run(program, withDefaults)
   expect(end, stderr).toBe(0)
 })
+
+test('an instance is ready only once its application has started, and not after a failure', async () => {
+  const program = `const broker = await defaultBroker()
+    const probe = async url => (await broker.probes.fetch({ url })).status
+    const report = async () => say(await probe('/livez'), await probe('/readyz'),
+      await probe('/startupz'), ...(await broker.health()).reasons)
+    while ((await probe('/startupz')) !== 200) await sleep(20)
+    say(await broker.readyAfter(() => broker.ready().then(report).then(() => 'result')))
+    await report()
+    await broker.readyAfter(Promise.reject(new Error('no database'))).catch(it => say(it.message))
+    await broker.readyAfter(() => {})
+    await report()
+    await broker.readyAfter().catch(it => say(it.name))`
+  const { lines, stderr } = await run(program, withDefaults)
+  expect(lines, stderr).toEqual([
+    '200 503 503 the application is still starting',
+    'result',
+    '200 200 200',
+    'no database',
+    '200 503 503 the application has failed to start: no database',
+    'ConfigError',
+  ])
+})
+
+test('a WebSocket gets the last message of a job, and does not delay the exit', async () => {
+  const program = `const broker = await defaultBroker({ defaults: '0.8' })
+    broker.closeOnSignal({ server, timeoutMs: 3_600_000, resources: () => closed })
+    await listen(() => {})
+    const client = (await import('node:net')).connect(server.address().port, '127.0.0.1')
+    const closed = once(client.on('data', data => say(String(data))), 'close')
+    client.write('GET / HTTP/1.1\\r\\nHost: a\\r\\nConnection: upgrade\\r\\nUpgrade: ws\\r\\n\\r\\n')
+    const [, socket] = await once(server, 'upgrade')
+    await mail.worker({ async send() {
+      terminate()
+      await sleep(1_000)
+      socket.write('sent')
+    } })
+    await mail.add('send')`
+  expect(await run(program, onDisk)).toMatchObject({ end: 0, lines: ['sent'] })
+})
+
+test('a worker whose broker has stopped first names its job, and exits with 1', async () => {
+  const address = `127.0.0.1:${await freePorts(1)}`
+  const program = `const { startBroker } = await import('klamm')
+    const [join, secret] = ['${address}', 'a1b2c3d4'.repeat(8)]
+    const peers = { secret, listen: join }
+    const api = await startBroker({ dataDirectory: 'data', join, expect: 1, peers })
+    const broker = await startBroker({ join, peers: { secret } })
+    broker.closeOnSignal({ timeoutMs: 12_000, leave: true, after: () => say('after') })
+    const own = mail.using(broker.client())
+    await own.add('send', undefined, { jobId: 'welcome-7' })
+    await own.worker({ send: () => api.close().then(terminate).then(() => {}) })`
+  const { end, lines, stderr } = await run(program, {})
+  expect({ end, lines }, stderr).toEqual({ end: 1, lines: ['after'] })
+  expect(stderr).toContain('"jobIds":"welcome-7"')
+})
+
+test('the job of a killed instance runs again without waiting for its lock', async () => {
+  const env = {
+    KLAMM_BROKER_DATA_DIRECTORY: temporaryDirectory(),
+    KLAMM_BROKER_CONFIG_GROUP_SHARE_RECORD_LOCK_DURATION_MS: '3600000',
+    KLAMM_BROKER_CONFIG_GROUP_SHARE_MAX_RECORD_LOCK_DURATION_MS: '3600000',
+  }
+  const queue = "const long = defineQueue('long', { jobs: { run: {} } })"
+  const killed = `${queue}
+    await long.add('run')
+    await long.worker({ run: () => process.kill(process.pid, 'SIGKILL') })`
+  expect(await run(killed, env)).toMatchObject({ end: 'SIGKILL' })
+  const next = `${queue}
+    await long.worker({ run: job => process.exit(40 + job.attemptsMade) })`
+  expect(await run(next, env)).toMatchObject({ end: 41 })
+})

@@ -1,7 +1,7 @@
 // A job that kills its instance, in virtual time.
 
 import { expect, test } from 'vitest'
-import { CrashingService, simulateCrashingJob } from './crashing-jobs.ts'
+import { CrashingService, simulateCrashingJob, simulateRestarts } from './crashing-jobs.ts'
 
 const plain = {
   instances: 3,
@@ -62,3 +62,10 @@ test('the later jobs of a scheduler do not kill a second instance', async () => 
   expect(service.kills).toBeGreaterThan(2)
   expect(service.lostQuorums).toBe(0)
 })
+
+test.each([1, 3])(
+  'of %i instances, a restarted one does not keep the lock of its job',
+  async count => {
+    await simulateRestarts(1, count)
+  },
+)

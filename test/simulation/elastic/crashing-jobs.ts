@@ -105,7 +105,8 @@ export class CrashingService {
     const { joinHosts, resolve } = this.fleet
     const join = joinHosts.map(host => ({ kind: 'tcp', host, port: peerPort }) as const)
     const network = new ClusterNetwork({ ...env, sockets: env.peers, resolve, join })
-    const own = { ...env, network, localBrokerId: () => brokerId }
+    const ownerId = `${this.kills}`
+    const own = { ...env, network, localBrokerId: () => brokerId, brokerOwnerId: () => ownerId }
     const kafka = new Kafka({ brokers: join.map(addressText), env: own })
     const backoff = { type: 'fixed', delay: 1_000 } as const
     return kafka.queue('orders', { attempts: 3, backoff, ordered: this.crashes.isOrdered })
@@ -176,4 +177,13 @@ async function run(service: CrashingService): Promise<void> {
   const killer = await service.wait(queue.getJob('killer'))
   check(killer?.state === 'dead', `the killer is ${killer?.state}`)
   check(totals.completed === instances * bystanders + 1, `${totals.completed} jobs have completed`)
+}
+
+/** Each instance that the job kills is back after 1 s. The job must not wait out its lock. */
+export async function simulateRestarts(seed: number, instances: number): Promise<void> {
+  const crashes = { keepsDisks: true, replaceAfterMs: 1_000, throwsFirst: false, bystanders: 0 }
+  const service = new CrashingService(seed, { ...crashes, instances })
+  await service.start()
+  for (const kills of [1, 2, 3])
+    await service.until(`run ${kills} of the job`, () => service.kills >= kills, 15_000)
 }

@@ -1,7 +1,7 @@
 // Bugs of holding jobs that may have killed an instance.
 
 import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
-import { simulateCrashingJob } from '../elastic/crashing-jobs.ts'
+import { simulateCrashingJob, simulateRestarts } from '../elastic/crashing-jobs.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method } from './mutation.ts'
 
@@ -21,5 +21,15 @@ export const crashingJobMutations: readonly Mutation[] = [
           return Object.assign(original.apply(this, args), { instance: undefined })
         }
       }),
+  },
+  {
+    name: 'job-keeps-lock-of-ended-process',
+    what: 'a new leader keeps the full lock of an instance that has restarted (Klamm 0.7.0)',
+    hunt: seed =>
+      simulateRestarts(seed, 1).then(
+        () => undefined,
+        error => (error instanceof Violation ? error : undefined),
+      ),
+    apply: () => method(Workers.prototype, 'expirePredecessors', () => () => false),
   },
 ]

@@ -5,9 +5,9 @@ import { startWorkers } from './handlers.ts'
 import { logger } from './logging.ts'
 
 const allowDevelopmentDirectory = process.env.NODE_ENV === 'development'
-const broker = await defaultBroker({ defaults: '0.7', allowDevelopmentDirectory })
+const broker = await defaultBroker({ defaults: '0.8', allowDevelopmentDirectory })
 broker.closeOnSignal()
 
 // At the first start of a cluster, this waits for the other instances.
-await startWorkers()
+await broker.readyAfter(startWorkers)
 logger.info('the worker is running')

@@ -11,6 +11,7 @@ import { jobLimits } from '@klamm/protocol/jobs'
 import type { IQueueBackend, KeepJobs, MinimalJob } from 'bullmq'
 import { KafkaError } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
+import { warnOfUnconfirmed } from '../queue/common/unconfirmed.ts'
 import type { Connection } from './connection.ts'
 import { asOutage } from './errors.ts'
 import { encoded, failureOf, nextJobOf, positive } from './job-json.ts'
@@ -31,6 +32,9 @@ export class Working {
   readonly #connection: Connection
   /** The ids of the jobs that this worker has claimed and not yet reported on. */
   readonly #held = new Set<string>()
+  /** Those of them whose results are on their way. */
+  readonly #ended = new Set<string>()
+  #hasUnconfirmedResults = false
   /** The claims under way. */
   #claiming = 0
   /** Set once the client's embedded broker is closing. It is called when no job is held. */
@@ -45,7 +49,13 @@ export class Working {
     const closed = new AbortController()
     const destroy = (): Promise<void> => connection.close(true)
     events.once('close', () => closed.abort())
-    owner.adopt({ isConsumer: true, closed: closed.signal, close: ms => this.#drain(ms), destroy })
+    owner.adopt({
+      isConsumer: true,
+      closed: closed.signal,
+      close: ms => this.#drain(ms),
+      destroy,
+      hasUnconfirmedResults: () => this.#hasUnconfirmedResults,
+    })
   }
 
   /** Takes no more jobs, and lets the running ones finish. */
@@ -54,9 +64,11 @@ export class Working {
     this.#onIdle = resolve
     this.#noteIfIdle()
     if (this.#queue.closing === undefined) {
-      const { clock } = this.#queue.link.core.env
+      const { clock, log } = this.#queue.link.core.env
       // The timeout only ends the wait; each job reports its own outcome.
       await within(promise, clock, timeoutMs, 'finishing jobs', {}).catch(() => {})
+      this.#hasUnconfirmedResults ||= this.#ended.size > 0
+      if (this.#ended.size > 0) warnOfUnconfirmed(log, this.#queue.given.name, [...this.#ended])
     }
     await this.#connection.close()
   }
@@ -95,15 +107,17 @@ export class Working {
   /** An outage must not become the job's error: BullMQ repeats the call instead. */
   async #end<N extends Ending>(given: BullmqCommand<N> & { readonly do: N }, command: string) {
     const { id } = given as BullmqCommand<Ending>
+    if (given.do === 'finish' && this.#held.has(id)) this.#ended.add(id)
     try {
       const result = await this.#queue.run<N>(given, { command, id, state: 'active' })
+      this.#ended.delete(id)
       if (result.value !== false) this.#held.delete(id)
       const next = this.#next(result as Result<'claim'>)
       const hasNews = given.do === 'finish' ? next.some(Boolean) : next[0] !== null
       return { value: result.value, next: hasNews ? next : [] }
     } catch (error) {
       const isOutage = KafkaError.is(error) && (error.retriable || error.mayBeStored)
-      if (!isOutage) this.#held.delete(id)
+      if (!isOutage) for (const each of [this.#held, this.#ended]) each.delete(id)
       throw isOutage ? asOutage(error) : error
     } finally {
       this.#noteIfIdle()

@@ -23,6 +23,7 @@ import { JobKind } from './job-kind.ts'
 import { needsNewerClient } from './older-clients.ts'
 import { bindTo, type Client, clientFrom, Opener } from './opening.ts'
 import { buildOf, definedSchedulers } from './schedulers.ts'
+import { noLimit, type SendLimit, sendTimeoutOf } from './send-timeout.ts'
 import { dataOption, serdeOver } from './serdes.ts'
 import type {
   AnyDefinition,
@@ -48,6 +49,7 @@ const optionNames = [
   'client',
   'version',
   'schemaWait',
+  'sendTimeout',
   'outboxTable',
   'create',
   ...replayOptionNames,
@@ -71,12 +73,14 @@ export function defineQueue<
 
 /** `Kafka.addFlow` on the client of the first job whose `queue` is the job of a definition. */
 export const addFlow: Kafka['addFlow'] = async (jobs, options) => {
-  return await (await clientOfFlow(jobs)).addFlow(jobs, options)
+  // A definition of an earlier release has no timeout.
+  const { client, timed = call => call(noLimit) } = firstKindOf(jobs)
+  return await timed(async limit => limit.sending(await client(limit)).addFlow(jobs, options))
 }
 
-function clientOfFlow(jobs: unknown): Promise<Client> {
+function firstKindOf(jobs: unknown): JobKind {
   const kind = Array.isArray(jobs) && jobs.map(job => linkOf(job?.queue)).find(Boolean)
-  if (kind) return (kind as JobKind).client()
+  if (kind) return kind as JobKind
   throw invalid('addFlow needs an array of jobs such as { ref, queue: mail.jobs.welcome }')
 }
 
@@ -109,6 +113,7 @@ export function definitionOf(
     addedSteps,
     errors,
     schemaWait = filled.schemaWait,
+    sendTimeout = filled.sendTimeout,
     ...settings
   } = rest
   const replay = { replay: mode, removedSteps, addedSteps, errors }
@@ -125,17 +130,15 @@ export function definitionOf(
     registerSerde(target, serializer, serdeOver(serializer), own !== undefined)
   bindTo(own, target)
   // While one queue is open, the client keeps those of a flow open too.
-  const opened = (): Promise<Client> => open().then(client)
+  const opened = (limit?: SendLimit): Promise<Client> => open(limit).then(client)
+  const timed = sendTimeoutOf(`queue ${name}`, sendTimeout)
   const kinds = new Map(
     Object.entries(jobs).map(([job, each]) => [
       job,
-      new JobKind(job, each, target, opened, replay),
+      new JobKind(job, each, target, opened, replay, timed),
     ]),
   )
-  const values = {
-    state: state && new Values('state', state, { canAwait: false }),
-    output: output && new Values('output', output, { canAwait: false }),
-  }
+  const values = { state: valuesOf('state', state), output: valuesOf('output', output) }
   const schedulers = definedSchedulers(name, given, kinds)
   const schemaWaitMs = schemaWaitMsOf(schemaWait)
   const data: QueueCode['data'] = Reflect.get(given, dataOption)
@@ -143,26 +146,35 @@ export function definitionOf(
   const ofValues = { state: values.state?.schema, output: values.output?.schema }
   const schemas = { ...ofValues, schedulers, data, defaults: filled }
   const opener = perProcess(() => new Opener(target, schemas), isShared)
-  const open = async (): Promise<Queue> => await opener().open(await client())
+  const open = async (limit = noLimit): Promise<Queue> =>
+    await opener().open(limit.start(await client()))
   return {
     name,
     jobs: Object.fromEntries([...kinds].map(([job, kind]) => [job, definedJob(kind, open)])),
     ...forward(forwarded, open),
-    ...pendingInDryRun(writesOf(name, kinds, open)),
+    ...pendingInDryRun(writesOf(name, kinds, open, timed)),
     deadLetters: forward(['list', 'redrive', 'remove'], async () => (await open()).deadLetters),
     async *output(...args) {
       yield* (await open()).output(...args)
     },
     ...workersOf(target, kinds, values, client, opener, replay, filled, schemaWaitMs),
     [deployLink]: code,
-    open,
+    open: () => open(),
     close: options => opener().close(options),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),
     get [jobLink](): never {
-      const example = `jobs.${[...kinds.keys()][0]}`
-      throw invalid(`pass a job of queue ${name}, such as its ${example}, and not its definition`)
+      throw notAJob(name, kinds)
     },
   }
+}
+
+function valuesOf(subject: string, schema: Schema): Values | undefined {
+  return schema && new Values(subject, schema, { canAwait: false })
+}
+
+function notAJob(queue: string, kinds: ReadonlyMap<string, JobKind>): Error {
+  const example = `jobs.${[...kinds.keys()][0]}`
+  return invalid(`pass a job of queue ${queue}, such as its ${example}, and not its definition`)
 }
 
 function checkJobs(jobs: unknown): void {

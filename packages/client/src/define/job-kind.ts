@@ -14,6 +14,7 @@ import { needsNewerClient } from './older-clients.ts'
 import type { Client } from './opening.ts'
 import { stepValues } from './replay.ts'
 import { readInRun } from './replayed-values.ts'
+import type { SendLimit, Timed } from './send-timeout.ts'
 import type { JobSchemas } from './types.ts'
 import { Values } from './values.ts'
 
@@ -24,7 +25,8 @@ type BeforeRun = (job: Job) => Promise<void> | undefined
 export class JobKind implements JobLink {
   readonly name: string
   readonly target: DefinedTarget
-  readonly client: () => Promise<Client>
+  readonly client: (limit?: SendLimit) => Promise<Client>
+  readonly timed: Timed
   readonly beforeRun: BeforeRun | undefined
   readonly data: Values
   /** Undefined if the job declares no result. */
@@ -40,8 +42,9 @@ export class JobKind implements JobLink {
     name: string,
     schemas: JobSchemas & { readonly [beforeRun]?: BeforeRun },
     target: DefinedTarget,
-    client: () => Promise<Client>,
-    replay: ReplayOptions = {},
+    client: JobKind['client'],
+    replay: ReplayOptions,
+    timed: Timed,
   ) {
     const job = `job ${name} in queue ${target.name}`
     checkLabel('the name of a job', name)
@@ -65,6 +68,7 @@ export class JobKind implements JobLink {
     this.name = name
     this.target = target
     this.client = client
+    this.timed = timed
     this.beforeRun = schemas[beforeRun]
     this.data = new Values(`the data of ${job}`, schemas.data, { revalidates: schemas.revalidate })
     this.#dataNow = new Values(this.data.subject, schemas.data, { canAwait: false })

@@ -85,6 +85,12 @@ export interface DefineQueueOptions<
    * it is a dead letter immediately. Default: false, or 1 hour with `defaults: '0.7'`.
    */
   readonly schemaWait?: Duration | false | undefined
+  /**
+   * How long `add`, `addBulk`, `addFlow` and `signal` wait for the cluster, except with `db` or
+   * `transaction`. They then reject with ERR_DELIVERY_TIMEOUT; see its `mayBeStored`. With false,
+   * the client retries for 2 minutes or more. Default: false, or 15 s with `defaults: '0.8'`.
+   */
+  readonly sendTimeout?: Duration | false | undefined
   /** As `ReplayOptions.replay`. With `exact`, the values of steps also keep types such as Date. */
   readonly replay?: Replay
   /** The queue's schedulers, by id. One that is deleted here is removed from the cluster. */

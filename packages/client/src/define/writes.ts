@@ -9,17 +9,23 @@ import type { AddedJob, AddOptions, BulkJob, JobOptions } from '../queue/types/t
 import { inCallOrder } from './call-order.ts'
 import { pendingInDryRun } from './deploy-link.ts'
 import { type JobKind, named } from './job-kind.ts'
+import type { SendLimit, Timed } from './send-timeout.ts'
 import { Encoded } from './serdes.ts'
 import type { AnyDefinition } from './types.ts'
 
-type Open = () => Promise<Queue>
+type Open = (limit?: SendLimit) => Promise<Queue>
 type Writes = Pick<AnyDefinition, 'add' | 'addBulk' | 'upsertJobScheduler' | 'update' | 'signal'>
 
-export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, open: Open): Writes {
+export function writesOf(
+  queue: string,
+  kinds: ReadonlyMap<string, JobKind>,
+  open: Open,
+  timed: Timed,
+): Writes {
   const kindOf = (name: string): JobKind =>
     kinds.get(name) ?? named(kinds, name, `queue ${queue}`, 'job')
-  const kindOfJob = async (id: string): Promise<JobKind | undefined> => {
-    const job = await (await open()).getJob(id)
+  const kindOfJob = async (id: string, limit?: SendLimit): Promise<JobKind | undefined> => {
+    const job = await (await open(limit)).getJob(id)
     return job && kindOf(job.name)
   }
   const bySignal = new Map<string, JobKind[]>()
@@ -33,7 +39,10 @@ export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, ope
     async addBulk(jobs, options) {
       if (!Array.isArray(jobs)) throw mustBe('the jobs of addBulk', 'an array', jobs)
       const stored = await inCallOrder(encodedJobs(jobs, kindOf))
-      const added = await (await open()).addBulk(stored, options)
+      const added = await timed(
+        async limit => await limit.sending(await open(limit)).addBulk(stored, options),
+        options,
+      )
       return added.map(job => kindOf(job.name).withResult(job))
     },
     async upsertJobScheduler(id, repeat, template = { name: id }) {
@@ -49,15 +58,16 @@ export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, ope
         data: await kind.data.store(changes.data),
       })
     },
-    async signal(id, name, value, options) {
-      const all = named(bySignal, name, `queue ${queue}`, 'signal')
-      // A job in an outbox cannot be found yet, so the value must then fit every job's schema.
-      const own = all.length > 1 ? await kindOfJob(id) : undefined
-      let stored: unknown
-      for (const kind of own ? [own] : all)
-        stored = await inCallOrder(kind.signal(name).store(value))
-      return await (await open()).signal(id, name, stored, options)
-    },
+    signal: (id, name, value, options) =>
+      timed(async limit => {
+        const all = named(bySignal, name, `queue ${queue}`, 'signal')
+        // A job in an outbox cannot be found yet, so the value must then fit every job's schema.
+        const own = all.length > 1 ? await kindOfJob(id, limit) : undefined
+        let stored: unknown
+        for (const kind of own ? [own] : all)
+          stored = await inCallOrder(kind.signal(name).store(value))
+        return await limit.sending(await open(limit)).signal(id, name, stored, options)
+      }),
   }
 }
 
@@ -89,7 +99,9 @@ async function add(
   options?: WithDurations<JobOptions> & AddOptions,
 ): Promise<AddedJob> {
   const stored = new Encoded(await inCallOrder(kind.data.encode(data)))
-  return kind.withResult(await (await open()).add(kind.name, stored, kind.optionsFor(options)))
+  const send = async (limit: SendLimit): Promise<AddedJob> =>
+    await limit.sending(await open(limit)).add(kind.name, stored, kind.optionsFor(options))
+  return kind.withResult(await kind.timed(send, options))
 }
 
 export function definedJob(
@@ -106,7 +118,9 @@ export function definedJob(
       kind.readResult(await (await open()).waitUntilFinished(id, options)),
     async signal(id, name, value, options) {
       const stored = await inCallOrder(kind.signal(name).store(value))
-      return await (await open()).signal(id, name, stored, options)
+      return await kind.timed(
+        async limit => await limit.sending(await open(limit)).signal(id, name, stored, options),
+      )
     },
     async getJob(id: string): Promise<JobDetails | undefined> {
       const job = await (await open()).getJob(id)

@@ -105,6 +105,7 @@ import {
   closeOverrunMs,
   defaultCloseMs,
   destroy,
+  hasUnconfirmedResults,
   moveTo,
   start,
   Worker,
@@ -797,6 +798,7 @@ export class Queue<
       unlimitedClose: unlimitedCloseOf(worker, close),
       defaultCloseMs,
       closeOverrunMs,
+      hasUnconfirmedResults: () => worker[hasUnconfirmedResults](),
       destroy: () => worker[destroy](),
     })
     this.#workers.add(worker)

@@ -15,6 +15,8 @@ export class OpenClients implements ClientOwner {
   clock: Clock | undefined
   /** @private */
   isExiting = false
+  /** @private Whether a worker has closed with such results while the process was exiting. */
+  hasUnconfirmedResults = false
   readonly #clock: Clock
   readonly #clients = new Set<OwnedClient>()
   #isClosed = false
@@ -35,7 +37,11 @@ export class OpenClients implements ClientOwner {
   adopt(client: OwnedClient): void {
     if (client.closed.aborted) return
     this.#clients.add(client)
-    client.closed.addEventListener('abort', () => this.#clients.delete(client), { once: true })
+    const onClosed = (): void => {
+      this.#clients.delete(client)
+      this.#noteResults(client)
+    }
+    client.closed.addEventListener('abort', onClosed, { once: true })
     // Not at once, because a worker starts after it has been adopted.
     if (this.#closesNewWorkers && client.kind === 'worker')
       void Promise.resolve().then(() => this.#closeOne(client, 0))
@@ -120,5 +126,10 @@ export class OpenClients implements ClientOwner {
     await Promise.race([closed, late.promise])
     timer.cancel()
     await Promise.allSettled([client.destroy()])
+    this.#noteResults(client)
+  }
+
+  #noteResults(client: OwnedClient): void {
+    if (this.isExiting && client.hasUnconfirmedResults?.()) this.hasUnconfirmedResults = true
   }
 }

@@ -1,12 +1,15 @@
 // The result of `startBroker`. It creates clients, reports health and metrics, and passes the
 // application's calls to the state machine, whichever kind of member stands behind it.
 
+import { randomInt } from 'node:crypto'
 import { isMainThread } from 'node:worker_threads'
+import { backgroundClock } from '@klamm/base/clock'
 import { ConfigError, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { ClientOwner, Kafka } from '@klamm/client'
 import { OpenClients } from '../clients/open-clients.ts'
 import { checkPositive } from '../faults/checks.ts'
+import { ApplicationStart } from './application-start.ts'
 import type { CloseLimits, Replacement } from './core/events.ts'
 import { replacementMs } from './core/ownership.ts'
 import { keepAlive, onDemandEnv } from './keep-alive.ts'
@@ -70,13 +73,15 @@ export class ServiceBroker implements AsyncDisposable {
   #waits: Set<AbortController> | undefined = new Set()
   #consumerClosedMs = Number.NEGATIVE_INFINITY
   #hasBeenReady = false
+  readonly #application: ApplicationStart
+  readonly #ownerId = randomInt(2 ** 40).toString(36)
 
   /** Answers `/livez`, `/readyz` and `/startupz` in your server: `app.use(broker.probes)`. */
   readonly probes: Probes = probesOf({
     health: () => this.health(),
     isLive: () => !this.#runner.machine.isLost,
     isClosing: () => this.isClosed || this.#isExiting,
-    hasBeenReady: () => this.#hasBeenReady,
+    hasBeenReady: () => this.#hasBeenReady && this.#application.problem === undefined,
   })
 
   private constructor(member: Member, runner: LifecycleRunner, settingsFor: SettingsFor) {
@@ -84,6 +89,7 @@ export class ServiceBroker implements AsyncDisposable {
     this.#member = member
     this.#log = runner.log
     this.#runner = runner
+    this.#application = new ApplicationStart(backgroundClock, runner.log)
     this.#settingsFor = settingsFor
     runner.handle(this.#handlers())
     this.#process = new ProcessDriver(process, runner, this.#clients, this.#settings)
@@ -202,6 +208,7 @@ export class ServiceBroker implements AsyncDisposable {
     const startProblem = () => this.#member.startProblem()
     const env = {
       localBrokerId: () => this.id,
+      brokerOwnerId: () => (this.#ownsBroker ? this.#ownerId : undefined),
       startProblem,
       ...(this.#isOnDemand && onDemandEnv),
       ...options.env,
@@ -238,11 +245,34 @@ export class ServiceBroker implements AsyncDisposable {
     throw new TimeoutError(`${this.#member.name} is not ready after ${timeoutMs} ms: ${why}`)
   }
 
+  /**
+   * Runs the application's start, such as that of its workers. Until it has succeeded, `health` is
+   * not ready and `/readyz` and `/startupz` of `probes` fail, so a deploy stops at a broken build.
+   * `ready` and the cluster do not wait for it. If it fails, this rejects with its error and the
+   * instance stays unready, so any retries belong inside `start`.
+   */
+  async readyAfter<T>(start: (() => T | PromiseLike<T>) | PromiseLike<T>): Promise<T> {
+    try {
+      return await this.#application.run(() => {
+        if (typeof start === 'function') return start()
+        if (typeof start?.then === 'function') return start
+        throw new ConfigError(`readyAfter takes a function or a promise, got ${typeof start}`)
+      })
+    } catch (error) {
+      // The shutdown may have closed what it needs, and a rejection would cut the hand-over short.
+      if (this.#isExiting) await new Promise(() => {})
+      throw error
+    }
+  }
+
   /** Never rejects, and takes at most 2 s. */
   async health(): Promise<ServiceHealth> {
     if (this.isClosed || this.#isExiting)
       return { ...unknownHealth('it is shutting down'), isLive: !this.#runner.machine.isLost }
     const health = await this.#member.health()
+    const { problem } = this.#application
+    if (problem !== undefined)
+      return { ...health, isReady: false, reasons: [...health.reasons, problem] }
     this.#hasBeenReady ||= health.isReady
     return health
   }
@@ -295,6 +325,12 @@ export class ServiceBroker implements AsyncDisposable {
     return this.#runner.machine.isExiting
   }
 
+  /** With `restoreIfEmpty`, a successor takes the broker over while this process still runs. */
+  get #ownsBroker(): boolean {
+    const { role } = this.#runner.machine.ownership
+    return role === 'owning' && !this.#member.host?.settings.backup?.restoreIfEmpty
+  }
+
   get #settings(): ServiceSettings {
     return { ...this.#settingsFor(), ...(!isMainThread && { handlesSignals: false }) }
   }
@@ -314,6 +350,7 @@ export class ServiceBroker implements AsyncDisposable {
         await this.#clients.close(timeoutMs)
         for (const wait of this.#waits ?? []) wait.abort()
         this.#waits = undefined
+        if (this.#clients.hasUnconfirmedResults) send({ kind: 'resultsUnconfirmed' })
         send({ kind: 'clientsClosed' })
         await this.stopped
       },

@@ -10,9 +10,9 @@ import type { Files } from './manual.ts'
  */
 const shop = `import { appendFileSync, existsSync, writeFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
-import { defineQueue, typed } from 'klamm/queue'
+import { defaultBroker, defineQueue, typed } from 'klamm/queue'
 
-const { INSTANCE, LEDGER, MARKS } = process.env
+const { BROKEN, INSTANCE, LEDGER, MARKS } = process.env
 const mark = name => writeFileSync(/* turbopackIgnore: true */ MARKS + name, '')
 const has = name => existsSync(/* turbopackIgnore: true */ MARKS + name)
 const note = (event, name) => appendFileSync(LEDGER, event + ' ' + name + '\\n')
@@ -34,7 +34,7 @@ export const db = {
   },
 }
 
-export const mail = defineQueue('mail', { defaults: '0.7', jobs: { welcome: { data: typed() } } })
+export const mail = defineQueue('mail', { defaults: '0.8', jobs: { welcome: { data: typed() } } })
 
 export async function send({ name, kind, on }) {
   const run = [name, INSTANCE, crypto.randomUUID()].join('/')
@@ -43,6 +43,17 @@ export async function send({ name, kind, on }) {
   db.query()
   note('finished', run)
   note('ran', name)
+}
+
+// A broken build waits for a dependency in vain, until the test lets it give up.
+if (BROKEN) {
+  mail.worker = async () => {
+    await (await defaultBroker()).ready()
+    const { reasons } = await (await defaultBroker()).health()
+    if (reasons.every(each => each.includes('application'))) mark('copied')
+    if (has('signal')) throw new Error('the dependency is away')
+    return await setTimeout(200).then(mail.worker)
+  }
 }
 
 export const startWorkers = () => mail.worker({ welcome: job => send(job.data) })

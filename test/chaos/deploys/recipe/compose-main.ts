@@ -67,7 +67,9 @@ async function up(service: 'api' | 'worker'): Promise<Instance> {
 }
 
 // The order below is the one that this setting gives.
-assert.deepEqual(services.worker.depends_on, { api: { condition: 'service_healthy' } })
+assert.deepEqual(services.worker.depends_on, {
+  api: { condition: 'service_healthy', restart: true },
+})
 const load = new Load(directory)
 let api = await up('api')
 const worker = await up('worker')

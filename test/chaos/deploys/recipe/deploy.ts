@@ -32,6 +32,7 @@ export async function deployRecipe(builder: Builder, directory: string): Promise
   const blue: Instance[] = []
   for (const [machine, old] of first.entries()) {
     await service.stop([old])
+    if (machine === 0) await service.startBroken(machine, { ...hold, ...later })
     blue.push(await service.start(machine, { ...hold, ...later }))
   }
   const green = await Promise.all(machines.green.map(machine => service.start(machine, later)))
@@ -39,6 +40,21 @@ export async function deployRecipe(builder: Builder, directory: string): Promise
   for (const machine of machines.blue) rmSync(service.diskOf(machine), { recursive: true })
   await Promise.all(green.map(each => service.passes(each, 'readyz')))
   return `${await service.check()}; ${((performance.now() - startMs) / 1_000).toFixed(0)} s`
+}
+
+/** A build whose workers never start stops a deploy at its first instance, on any disk. */
+export async function deployWithoutWorkers(directory: string): Promise<string> {
+  const build = await buildPlain(join(directory, 'project'))
+  await using service = new Service(build, directory, await freePorts(2 * machines.count))
+  const later = furtherVariable('BOOTSTRAP')
+  const good = await Promise.all(machines.blue.map(machine => service.start(machine, {})))
+  await service.startTraffic()
+  await service.retire(good.shift()!)
+  await service.startBroken(0, later)
+  good.push(await service.start(0, later))
+  await service.startBroken(machines.green[0], later)
+  await Promise.all(good.map(each => service.passes(each, 'readyz')))
+  return await service.check()
 }
 
 /** Two rolling deploys with a CPU limit: with kept disks, and then with new ones. */
@@ -109,6 +125,18 @@ class Service implements AsyncDisposable {
     await this.passes(instance, 'startupz')
     if (this.#build.apiArgs === undefined) this.#serving.set(instance, [])
     return instance
+  }
+
+  /** No probe may let the deploy go on, also once the broker is ready. Resolves at the exit. */
+  async startBroken(machine: number, variables: NodeJS.Dict<string>): Promise<void> {
+    const instance = this.#launch(machine, this.#build.args, { ...variables, BROKEN: 'true' })
+    await instance.until('has a ready broker', async () => {
+      const isUp = instance.has('copied') && (await this.#probe(instance, 'livez')) === 200
+      for (const probe of ['readyz', 'startupz'])
+        assert.notEqual(await this.#probe(instance, probe), 200, `${probe} passes without workers`)
+      return isUp
+    })
+    await instance.failStart()
   }
 
   passes(instance: Instance, probe: string): Promise<void> {

@@ -53,8 +53,8 @@ export class Instance implements AsyncDisposable {
     process.stdout.write(`  ${this.name} ${await limitCpu(this.#child, cores)}\n`)
   }
 
-  /** Whether a slow job or request is open, or the database has closed. */
-  has(mark: 'job' | 'request' | 'closed'): boolean {
+  /** Whether a slow job or request is open, the database has closed, or the broker is ready. */
+  has(mark: 'job' | 'request' | 'closed' | 'copied'): boolean {
     return existsSync(this.#marks + mark)
   }
 
@@ -82,6 +82,17 @@ export class Instance implements AsyncDisposable {
       `${this.name} ${what}`,
       patienceMs,
     )
+  }
+
+  /** Lets the start of a broken build throw. */
+  async failStart(): Promise<void> {
+    writeFileSync(`${this.#marks}signal`, '')
+    await eventually(
+      async () => this.#child.exitCode !== null || undefined,
+      `${this.name} exits`,
+      patienceMs,
+    )
+    assert.notEqual(this.#child.exitCode, 0, `${this.name} hid its failed start`)
   }
 
   async stop(): Promise<void> {

@@ -305,8 +305,11 @@ export class ClaimRequests implements LeaderPart {
   /** Returns undefined if a later request has arrived first. */
   #renew(request: ClaimRequest, signal: AbortSignal): Worker | undefined {
     const { worker: id, label = '', sequence, capacity } = request
-    const worker = this.#leader.store.workers.open(id, label, 0, request.version)
+    const { workers, monotonicMs } = this.#leader.store
+    const worker = workers.open(id, label, 0, request.version)
     if (sequence <= worker.sequence) return undefined
+    if (!worker.hasCalled && workers.expirePredecessors(worker, monotonicMs))
+      this.#leader.callAt(monotonicMs)
     Object.assign(worker, { sequence, capacity, hasCalled: true, isDisconnected: false })
     worker.maxSuspicion = request.maxSuspicion ?? Number.POSITIVE_INFINITY
     worker.wantsSkipped = request.wantsSkipped === true

@@ -3,7 +3,7 @@
 
 import { murmur2, TransientMap } from '@klamm/base'
 import type { Claim, ClaimJobsResult } from '@klamm/protocol/jobs'
-import { brokerOfWorker, suspicions } from '@klamm/protocol/suspicion'
+import { brokerOfWorker, ownerOfWorker, suspicions } from '@klamm/protocol/suspicion'
 import type { Ending } from './job.ts'
 
 /** The ids of the workers that are members of the queue's share group. */
@@ -122,6 +122,23 @@ export class Workers {
       this.byId.set(id, worker)
     }
     return worker
+  }
+
+  /**
+   * Ends the leases that this leader has granted to an earlier process of the worker's instance.
+   * Only one process at a time owns a broker, so that one has ended. Returns whether there was any.
+   */
+  expirePredecessors({ id, instance }: Worker, monotonicMs: number): boolean {
+    const owner = ownerOfWorker(id)
+    if (owner === undefined) return false
+    const ended = [...this.byId.values()].filter(
+      each =>
+        !each.hasCalled &&
+        each.instance === instance &&
+        (ownerOfWorker(each.id) ?? owner) !== owner,
+    )
+    for (const each of ended) each.expiresMs = monotonicMs
+    return ended.length > 0
   }
 
   of(job: number): Worker | undefined {

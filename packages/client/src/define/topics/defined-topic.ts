@@ -17,6 +17,7 @@ import { unlessDryRun } from '../deploy-link.ts'
 import { named } from '../job-kind.ts'
 import { needsNewerClient } from '../older-clients.ts'
 import { type Client, clientFrom } from '../opening.ts'
+import { noLimit, type SendLimit, sendTimeoutOf, type Timed } from '../send-timeout.ts'
 import { serdeOver } from '../serdes.ts'
 import { Values } from '../values.ts'
 import type { AnyEvents, DefineTopicOptions } from './types.ts'
@@ -31,6 +32,7 @@ const optionNames = [
   'serializer',
   'version',
   ...settingNames,
+  'sendTimeout',
   'create',
   'outboxTable',
   'client',
@@ -41,6 +43,7 @@ export class DefinedTopic {
   readonly options: Options
   readonly defaults: DefaultSettings
   readonly client: () => Promise<Client>
+  readonly timed: Timed
   /** Takes stored forms. Undefined without the option `serializer`. */
   readonly serde: Serde<unknown> | undefined
   readonly #events = new Map<string, Values>()
@@ -74,6 +77,8 @@ export class DefinedTopic {
     this.name = name
     this.options = options
     this.defaults = defaultsOf(options.defaults)
+    const { sendTimeout = this.defaults.sendTimeout } = options
+    this.timed = sendTimeoutOf(`topic ${name}`, sendTimeout)
     this.client = unlessDryRun(client === undefined ? defaultClient : clientFrom(client))
     this.serde = serializer && serdeOver(serializer, { topic: name, field: 'value' })
     this.#state = perProcess(() => ({ starting: new Set() }), typeof client !== 'object')
@@ -85,15 +90,15 @@ export class DefinedTopic {
   }
 
   /** Like `open`, but it creates and changes nothing. */
-  async find(): Promise<OpenTopic> {
+  async find(limit: SendLimit = noLimit): Promise<OpenTopic> {
     const state = this.#state()
-    state.topics = ((await this.client()) as Partial<Kafka>)[topicsOfClient]?.()
+    state.topics = limit.start<Partial<Kafka>>(await this.client())[topicsOfClient]?.()
     if (state.topics === undefined) throw needsNewerClient('defineTopic')
     return state.topics.get(this.name)
   }
 
-  async open(isForOutbox = false): Promise<OpenTopic> {
-    const topic = await this.find()
+  async open(isForOutbox = false, limit?: SendLimit): Promise<OpenTopic> {
+    const topic = await this.find(limit)
     await (isForOutbox ? topic.tryToSetUp(this.#settings) : topic.setUp(this.#settings))
     return topic
   }

@@ -13,6 +13,7 @@ import type { OpenTopic } from '../../queue/topics/open-topics.ts'
 import type { AddOptions } from '../../queue/types/types.ts'
 import { inCallOrder } from '../call-order.ts'
 import { needsNewerClient } from '../older-clients.ts'
+import type { SendLimit } from '../send-timeout.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
 import { splitTypes, typesHeader } from './event-types.ts'
 import type { AnyTopic, EventOptions, PublishedEvent } from './types.ts'
@@ -55,19 +56,19 @@ async function publish(
   if (signal?.aborted) throw abortedError(signal)
   const all = events.map(event => recordOf(topic, event))
   const isAsync = all.some(each => each instanceof Promise)
-  const prepare = async (): Promise<[EventRecord[], OpenTopic]> => {
+  const prepare = async (limit: SendLimit): Promise<[EventRecord[], OpenTopic]> => {
     const records = await inCallOrder(isAsync ? Promise.all(all) : (all as EventRecord[]))
-    const open = await topic.open(options.db !== undefined)
+    const open = await topic.open(options.db !== undefined, limit)
     if (topic.serde && !open.serialize) throw needsNewerClient('the option serializer', '0.7.0')
     return [topic.serde ? await open.serialize(topic.serde, records, signal) : records, open]
   }
-  const send = async (): Promise<PublishedEvent[]> => {
-    const [records, open] = await topic.whileOpen(prepare())
-    const stored = await open.publish(records, options, topic.options.outboxTable)
+  const send = async (limit: SendLimit): Promise<PublishedEvent[]> => {
+    const [records, open] = await topic.whileOpen(prepare(limit))
+    const stored = await limit.sending(open).publish(records, options, topic.options.outboxTable)
     return records.map((_, i) => ({ partition: stored[i]?.partition, offset: stored[i]?.offset }))
   }
   // Around the whole call: a further promise on the way would let calls without a signal overtake.
-  return await untilAborted(send(), signal, ({ reason: cause }) => {
+  return await untilAborted(topic.timed(send, options), signal, ({ reason: cause }) => {
     const message = `publishing to ${topic.name} was aborted`
     return new KafkaError('ERR_ABORTED', message, { cause, mayBeStored: true })
   })

@@ -42,6 +42,12 @@ export interface DefineTopicOptions<Events> {
   readonly events: Events
   /** With `'0.7'`, the better defaults of that release apply to the topic's subscriptions. */
   readonly defaults?: Defaults | undefined
+  /**
+   * How long `publish` and `publishBulk` wait for the cluster, except with `db` or
+   * `transaction`. They then reject with ERR_DELIVERY_TIMEOUT; see its `mayBeStored`. With false,
+   * the client retries for 2 minutes or more. Default: false, or 15 s with `defaults: '0.8'`.
+   */
+  readonly sendTimeout?: Duration | false | undefined
   /** Its events wait for a subscriber whose definition has this version or a higher one. */
   readonly version?: number | undefined
   /** The event of a record without the header `klamm.event`. Default: it is a dead letter. */

@@ -32,6 +32,8 @@ import type { PollSlot } from './polls.ts'
 export type Answer = ClaimJobsResult['outcomes'][number] | 'unknown'
 
 export interface Holder {
+  /** Whether the handler has returned or thrown, without having been aborted. */
+  readonly hasResult?: boolean
   onRevoked(reason: 'cancelled' | 'lost'): void
   onAnswer(answer: Answer): void
   /** What the job adds, of about this length, was refused for now and will be sent again. */
@@ -172,6 +174,13 @@ export class ClaimSession implements Disposable {
     return [...this.#unanswered, ...this.#reported]
       .map(({ held }) => held)
       .filter(({ appliedByMs }) => appliedByMs !== undefined && appliedByMs <= nowMs)
+  }
+
+  /** The jobs with a result that the leader has not answered, or that is still to be sent. */
+  get ended(): HeldJob[] {
+    const reported = [...this.#unanswered, ...this.#reported, ...this.#refused]
+    const all = new Set([...this.#held.values(), ...reported.map(({ held }) => held)])
+    return [...all].filter(({ holder }) => holder?.hasResult)
   }
 
   /** The outcomes of the requests in flight. */

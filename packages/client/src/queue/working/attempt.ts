@@ -100,6 +100,10 @@ export class Attempt<Data, Result> implements Holder {
     return this.#steps
   }
 
+  get hasResult(): boolean {
+    return this.#end?.type === 'returned' || this.#end?.type === 'threw'
+  }
+
   get effects(): JobEffects {
     const { store, host, worker } = this.#context
     if (this.#effects !== undefined) return this.#effects

@@ -11,6 +11,7 @@ import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import type { StoreHost } from '../adding/store-host.ts'
 import { readableConfigs } from '../cluster/stored-queue.ts'
 import { confirmationWaitMs, outcomeWaitMs } from '../common/limits.ts'
+import { warnOfUnconfirmed } from '../common/unconfirmed.ts'
 import { attemptsOf } from '../options/settings.ts'
 import { randomId } from '../payloads/records.ts'
 import { type ClaimOwner, ClaimSession } from '../store/claim-session.ts'
@@ -23,6 +24,7 @@ import { Slots } from './slots.ts'
 const brokerCheckMs = 100
 
 export class ClaimSource<Data, Result> implements JobSource {
+  hasUnconfirmedResults = false
   readonly #store: Store<Data, Result>
   readonly #worker: WorkerParts<Data, Result>
   readonly #slots: Slots<Data, Result>
@@ -52,7 +54,7 @@ export class ClaimSource<Data, Result> implements JobSource {
     this.#worker = worker
     this.#slots = new Slots(store, host, worker, this.#pumpSoon)
     this.#owner = {
-      id: workerIdOn(id, env.localBrokerId?.()),
+      id: workerIdOn(id, env.localBrokerId?.(), env.brokerOwnerId?.()),
       label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
       version: store.context.version,
       build: () => (store.context.level.has('declining') ? worker.handled?.build : undefined),
@@ -214,6 +216,14 @@ export class ClaimSource<Data, Result> implements JobSource {
     if (group !== undefined) this.#slots.queueAttempts = attemptsOf(group)
   }
 
+  #reportUnconfirmed(): void {
+    const { core, name: queue } = this.#store.context
+    const ids = this.#sessions.flatMap(each => each.ended).map(({ job }) => job.id)
+    if (ids.length === 0) return
+    this.hasUnconfirmedResults = true
+    warnOfUnconfirmed(core.env.log, queue, ids)
+  }
+
   readonly #stop = once(async () => {
     const { env, scope } = this.#store.context.core
     this.#state = 'stopped'
@@ -222,6 +232,7 @@ export class ClaimSource<Data, Result> implements JobSource {
     this.#pump?.cancel()
     this.#brokerCheck?.cancel()
     this.#closing?.timer.cancel()
+    this.#reportUnconfirmed()
     this.#slots.close()
     for (const session of this.#sessions) session[Symbol.dispose]()
     const left = Promise.allSettled(this.#sessions.map(session => session.leave()))

@@ -55,6 +55,8 @@ export interface Backend<Data, Result> extends QueueBackend<Data, Result> {
 export interface JobSource {
   /** The number of running handlers. */
   readonly running: number
+  /** Whether it has stopped before a broker confirmed how some of its jobs ended. */
+  readonly hasUnconfirmedResults?: boolean
   /** Runs jobs until the source is closed. Rejects with an error that stops it. */
   run(): Promise<void>
   setConcurrency(concurrency: number): void

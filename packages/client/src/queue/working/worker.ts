@@ -55,6 +55,7 @@ type Listener<Data, Result, E extends keyof WorkerEvents> = (
 export const start = Symbol('start')
 export const moveTo = Symbol('moveTo')
 export const destroy = Symbol('destroy')
+export const hasUnconfirmedResults = Symbol('hasUnconfirmedResults')
 
 export const workerOptionNames = [
   'concurrency',
@@ -315,6 +316,11 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   async [destroy](): Promise<void> {
     this.#isClosing = true
     await Promise.all(this.#sources.map(source => source.destroy()))
+  }
+
+  /** @private */
+  [hasUnconfirmedResults](): boolean {
+    return this.#source.hasUnconfirmedResults === true
   }
 
   get #sources(): JobSource[] {

@@ -76,6 +76,8 @@ export type Event = Union<{
   signal: { signal: StopSignal }
   stepEnded: { step: Step; failure?: { error: unknown } }
   connectionsCut: { requests: number; streams: number }
+  /** A worker has closed before a broker confirmed how its jobs ended. */
+  resultsUnconfirmed: object
   clientsClosed: object
   /** The process exits, by `process.exit` or an uncaught error. */
   exit: object

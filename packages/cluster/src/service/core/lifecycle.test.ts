@@ -70,6 +70,7 @@ const mutations: readonly [string, string, Mutation][] = [
   ['SVC-5', 'data left behind exits with 1', alters({ kind: 'exitCode' }, { code: 1 })],
   ['SVC-5', 'a cut request is no failure', misreads({ kind: 'connectionsCut' }, { requests: 0 })],
   ['SVC-5', 'a stream is a failure', misreads({ kind: 'connectionsCut' }, { requests: 1 })],
+  ['SVC-5', 'an unconfirmed result is no failure', ignores({ kind: 'resultsUnconfirmed' })],
   ['SVC-6', 'a lost directory goes unnoticed', ignores({ kind: 'directoryLost' })],
 ]
 

@@ -65,6 +65,11 @@ export class Lifecycle {
     return this.phase !== 'running'
   }
 
+  /** Whether only the servers keep the shutdown from going on. */
+  get awaitsOnlyRequests(): boolean {
+    return this.#running.size === 1 && this.#running.has('requests')
+  }
+
   step(event: Event, nowMs: number): Effect[] {
     this.#out.nowMs = nowMs
     if (event.kind === 'exitLeftData' && this.#plan?.hasDataExitCode) this.#onDataLeft()
@@ -86,6 +91,7 @@ export class Lifecycle {
     else if (event.kind === 'secondSignal') this.#force(event.signal, event.isFatal)
     else if (event.kind === 'stepEnded') this.#endStep(event.step, event.failure)
     else if (event.kind === 'connectionsCut') this.#onCut(event.requests, event.streams)
+    else if (event.kind === 'resultsUnconfirmed' && this.isExiting) this.#onUnconfirmed()
     else if (event.kind === 'clientsClosed' && this.broker === 'closingClients') this.#stop()
     else if (event.kind === 'drained') this.#owesData = !this.#limits?.replacement
     else if (event.kind === 'released') this.#onReleased(event)
@@ -150,6 +156,12 @@ export class Lifecycle {
     const problem = count > 0 ? `${count} open request(s) were cut off` : 'it did not end in time'
     const error = `${problem}: raise timeoutMs of closeOnSignal, and the platform's grace period`
     for (const step of ['before', 'requests'] as const) this.#endStep(step, { error })
+  }
+
+  #onUnconfirmed(): void {
+    const error = 'the results of some jobs may not be stored: stop workers before their brokers'
+    this.#out.log('error', 'a step of the shutdown failed', { step: 'jobs', error })
+    this.#out.add({ kind: 'exitCode', code: 1, replaces: 'success' })
   }
 
   #closeRelays(): void {

@@ -138,3 +138,29 @@ test.each([true, false])('an HTTP/2 session gets GOAWAY (its request ends: %s)',
   } else expect(servers.cut()).toEqual({ requests: 0, streams: 1 })
   await closed
 })
+
+test.each(['a job', 'a streamed response', 'a function'])(
+  'a WebSocket outlasts %s, and then ends',
+  async last => {
+    const { clock, pass } = heldClock()
+    using servers = new HttpServers(clock, true)
+    const [upgraded, streamed] = [await openRequest('upgrade'), await openRequest()]
+    const own = Promise.withResolvers<void>()
+    let areJobsDone = false
+    const ends: Record<string, () => unknown> = {
+      'a job': () => (areJobsDone = true),
+      'a streamed response': () => streamed.response.end(),
+      'a function': own.resolve,
+    }
+    streamed.response.write('a')
+    const closed = servers.close(
+      [upgraded.server, streamed.server, () => own.promise],
+      () => areJobsDone,
+    )
+    for (const [name, end] of Object.entries(ends)) if (name !== last) end()
+    await pass(1_000)
+    expect(upgraded.response.writable).toBe(true)
+    ends[last]?.()
+    await closed
+  },
+)

@@ -10,7 +10,7 @@ import type { CloseOnSignalOptions } from './close-options.ts'
 import { Http2Sessions } from './http2-sessions.ts'
 
 type AnyServer = Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>
-type Accepted = Socket & { readonly server?: AnyServer }
+type Accepted = Socket & { readonly server?: AnyServer; readonly parser?: unknown }
 
 /** How often a closing HTTP server drops its idle keep-alive connections, in ms. */
 const idleCheckMs = 50
@@ -23,6 +23,8 @@ const maxAbandoned = { count: 100, ms: 15_000 }
 
 /** `listenHttp` marks Klamm's servers. Jobs may need the schema registry until they end. */
 const ownMark = Symbol.for('klamm.server')
+
+const isNode = !('Bun' in globalThis || 'Deno' in globalThis)
 
 export class HttpServers implements Disposable {
   /** Once set, each response ends its connection, so that a busy client moves on. */
@@ -60,15 +62,26 @@ export class HttpServers implements Disposable {
   }
 
   /** Resolves when the servers have no connection left. Rejects only when all have ended. */
-  async close(given: CloseOnSignalOptions['server'] = []): Promise<void> {
+  async close(
+    given: CloseOnSignalOptions['server'] = [],
+    mayEndWebSockets: () => boolean = () => false,
+  ): Promise<void> {
     for (const response of this.#responses.keys()) response.shouldKeepAlive = false
+    // The application's own functions may be closing its WebSockets in order.
+    let functions = 0
+    const run = (step: () => unknown): Promise<void> => {
+      functions += 1
+      return runStep(step, this.#clock).finally(() => functions--)
+    }
     const closing = (given === 'all' ? [...this.#servers] : [given].flat()).map(each =>
-      typeof each === 'function' ? runStep(each, this.#clock) : this.#closeOne(each as AnyServer),
+      typeof each === 'function' ? run(each) : this.#closeOne(each as AnyServer),
     )
     const idleAtMs = this.#clock.monotonicMs() + (this.#waitsForStreams ? idleGraceMs : 0)
     await pollUntil(Promise.allSettled(closing), this.#clock, () => {
       for (const sessions of this.#sessions.values()) sessions.close()
-      if (this.#clock.monotonicMs() >= idleAtMs) this.#closeIdle()
+      if (this.#clock.monotonicMs() < idleAtMs) return
+      this.#closeIdle()
+      if (functions === 0 && mayEndWebSockets()) this.#endUpgraded()
       if (!this.#waitsForStreams && this.#open().requests === 0) this.cut()
     })
     // A server closes before its connections do, and their listeners may need the resources.
@@ -76,7 +89,8 @@ export class HttpServers implements Disposable {
     while (this.#abandonedCount > 0)
     await Promise.all(closing)
     // A server may have had its first request meanwhile.
-    if (given === 'all' && [...this.#servers].some(each => each.listening)) await this.close(given)
+    if (given === 'all' && [...this.#servers].some(each => each.listening))
+      await this.close(given, mayEndWebSockets)
   }
 
   /** Destroys the connections of the servers that no longer listen. */
@@ -116,8 +130,20 @@ export class HttpServers implements Disposable {
     for (const server of closing) server.closeIdleConnections?.()
   }
 
+  /** Waits for the last response, whose handler may still write to a WebSocket. */
+  #endUpgraded(): void {
+    const { sockets, requests } = this.#open()
+    const isStreaming = [...this.#responses.values()].some(server => !server.listening)
+    if (!isNode || isStreaming || requests + this.#abandonedCount > 0) return
+    for (const socket of sockets) {
+      // One that still has its parser is receiving the headers of a request.
+      if (socket.writable && !socket.parser && !this.#sessions.has(socket.server))
+        socket.destroySoon()
+    }
+  }
+
   /** A stream is a response that has begun and has no length, or a connection without a request. */
-  #open(): { sockets: Socket[]; requests: number; streams: number } {
+  #open(): { sockets: Accepted[]; requests: number; streams: number } {
     const isClosing = (server: AnyServer | undefined): boolean =>
       server !== undefined && this.#servers.has(server) && !server.listening
     const sockets = [...this.#sockets].filter(({ server }) => isClosing(server))
@@ -138,7 +164,7 @@ export class HttpServers implements Disposable {
   #closeOne(server: AnyServer): Promise<unknown> {
     this.#add(server)
     // The `close` of an HTTP server would drop its idle connections at once.
-    const isOfNode = server instanceof Server && !('Bun' in globalThis || 'Deno' in globalThis)
+    const isOfNode = server instanceof Server && isNode
     const { close } = isOfNode && server.closeIdleConnections ? Server.prototype : server
     // If its framework has closed it already, the callback still waits, and then gets an error.
     return new Promise(resolve => close.call(server, resolve))

@@ -143,7 +143,9 @@ export class ProcessDriver implements Disposable {
     if (step !== 'requests') return await runStep(this.#steps[step], this.#runner.clock)
     // A framework that listens to the signal too expects to be the first to close its server.
     await undefined
-    await this.#servers?.close(this.#steps.server)
+    const mayEndWebSockets = (): boolean =>
+      this.#settings.endsWebSockets && this.#runner.machine.awaitsOnlyRequests
+    await this.#servers?.close(this.#steps.server, mayEndWebSockets)
   }
 
   #exitNow({ code, handsOver, signal }: Effect & { kind: 'exitNow' }): void {

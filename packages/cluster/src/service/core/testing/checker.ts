@@ -36,6 +36,7 @@ export class Checker {
     if (event.kind === 'stepEnded' && this.#open.delete(event.step) && event.failure)
       this.#hasFailed = true
     if (event.kind === 'connectionsCut' && event.requests > 0) this.#hasFailed = true
+    if (event.kind === 'resultsUnconfirmed' && this.#sinceMs !== undefined) this.#hasFailed = true
     if (event.kind === 'released' && event.left && !this.#isReplaced) this.#hasLeftData = true
     if ('status' in event && event.status.phase === 'lost') this.#seen.add('lost')
   }

@@ -118,7 +118,10 @@ export class SimulatedProcess {
       this.#within(5, () => this.send({ kind: 'stepEnded', step: 'requests' }))
     },
     closeClients: ({ timeoutMs = 30_000 }) =>
-      this.#within(timeoutMs, () => this.send({ kind: 'clientsClosed' })),
+      this.#within(timeoutMs, () => {
+        if (this.#host.random.chance(0.1)) this.send({ kind: 'resultsUnconfirmed' })
+        this.send({ kind: 'clientsClosed' })
+      }),
     release: () => {
       this.link = undefined
       this.#within(30_000, () => {
