@@ -1,6 +1,7 @@
 # Your service with the recipe of docs/run/service.md, for Kubernetes 1.30 or newer. Set `image`,
 # and create the Secret first:
-#   kubectl create secret generic orders --from-literal=peers-secret="$(openssl rand -hex 32)"
+#   kubectl create secret generic orders --from-literal=peers-secret="$(openssl rand -hex 32)" \
+#     --from-literal=metrics-token="$(openssl rand -hex 32)"
 apiVersion: v1
 kind: Service
 metadata:
@@ -90,7 +91,8 @@ spec:
             - name: KLAMM_BROKER_PEERS_SECRET
               valueFrom: { secretKeyRef: { name: orders, key: peers-secret } }
             - { name: KLAMM_BROKER_METRICS, value: "0.0.0.0:9404" }
-            - { name: KLAMM_BROKER_ALLOW_UNAUTHENTICATED, value: metrics }
+            - name: KLAMM_BROKER_METRICS_TOKEN
+              valueFrom: { secretKeyRef: { name: orders, key: metrics-token } }
             # Pods get their disks back, so a pod that scaling adds need not copy the data.
             - { name: KLAMM_BROKER_CONFIG_KLAMM_AUTOPILOT_DEPLOY_WINDOW_MS, value: "0" }
             # A second crash loses no disk, so the jobs of a crashed pod need not wait long for it.

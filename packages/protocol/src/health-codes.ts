@@ -6,7 +6,13 @@ import type { HealthNotice } from './cluster-health.ts'
 /** By the anchor of their section in docs/operate/runbook.md. */
 export const healthCodes = {
   'checking-health': ['under_min_isr', 'under_replicated', 'other'],
-  'unready-instance': ['no_broker', 'not_serving', 'refusing_clients', 'awaiting_data'],
+  'unready-instance': [
+    'no_broker',
+    'not_serving',
+    'refusing_clients',
+    'awaiting_data',
+    'application_not_started',
+  ],
   'missing-instances': ['broker_down', 'instances_missing', 'autopilot_busy', 'autopilot_blocked'],
   'offline-partitions': ['offline_partitions'],
   'loss-of-quorum': ['no_controller'],

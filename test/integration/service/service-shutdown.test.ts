@@ -167,6 +167,7 @@ test('an instance is ready only once its application has started, and not after 
     await broker.readyAfter(Promise.reject(new Error('no database'))).catch(it => say(it.message))
     await broker.readyAfter(() => {})
     await report()
+    say((await broker.metrics()).includes('code="application_not_started"'))
     await broker.readyAfter().catch(it => say(it.name))`
   const { lines, stderr } = await run(program, withDefaults)
   expect(lines, stderr).toEqual([
@@ -175,6 +176,7 @@ test('an instance is ready only once its application has started, and not after 
     '200 200 200',
     'no database',
     '200 503 503 the application has failed to start: no database',
+    'true',
     'ConfigError',
   ])
 })

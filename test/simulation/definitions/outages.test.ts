@@ -39,7 +39,7 @@ test.each([
   onSite(async site => {
     const { callAll } = await service(site, options)
     await Promise.all(callAll())
-    site.cluster.crash(1)
+    site.cluster.crash(1, 'process')
     const errors = errorsOf(callAll())
     await site.sleep(14_900)
     expect(errors).toEqual([])
@@ -52,7 +52,7 @@ test(
   'a call that has reported that nothing was sent stores nothing later',
   onSite(async site => {
     const { mail, orders, callAll } = await service(site, { sendTimeout: '2s' })
-    site.cluster.crash(1)
+    site.cluster.crash(1, 'process')
     const errors = errorsOf(callAll())
     await site.sleep(2_100)
     expect(errors).toEqual(Array(8).fill(['ERR_DELIVERY_TIMEOUT', false]))
@@ -85,7 +85,7 @@ test.each([true, false])('a closing worker names unconfirmed results (outage: %s
       { concurrency: 3 },
     )
     await site.sleep(1_000)
-    if (isAway) site.cluster.crash(1)
+    if (isAway) site.cluster.crash(1, 'process')
     await worker.close({ timeoutMs: 5_000 })
     const named = lines.filter(line => line.startsWith('jobs may run again'))
     expect(named).toEqual(isAway ? [expect.stringContaining(ids.join())] : [])

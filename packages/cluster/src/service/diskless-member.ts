@@ -26,6 +26,7 @@ import {
   type ServiceHealth,
   unknownHealth,
   unknownMetrics,
+  withProblem,
 } from './member.ts'
 import { clientSockets, clusterNetwork } from './routes.ts'
 import { serviceClient } from './service-client.ts'
@@ -45,6 +46,7 @@ export class DisklessMember implements Member {
   readonly #network: ClusterNetwork
   readonly #watch: ClusterWatch
   readonly #log: Logger
+  readonly #application: MemberOptions['application']
   #server: Promise<ObserveServer | undefined> | undefined
   #portRetry: Timer | undefined
   #isClosing = false
@@ -52,8 +54,9 @@ export class DisklessMember implements Member {
   private constructor(
     { join }: DisklessSettings,
     network: ClusterNetwork,
-    { log, isOnDemand }: MemberOptions,
+    { log, isOnDemand, application }: MemberOptions,
   ) {
+    this.#application = application
     this.route = { brokers: join.map(addressText), network }
     this.#network = network
     this.#log = log
@@ -116,7 +119,7 @@ export class DisklessMember implements Member {
 
   async health(): Promise<ServiceHealth> {
     if (this.#isClosing) return unknownHealth('it is shutting down')
-    return await this.#watch.serviceHealth()
+    return withProblem(await this.#watch.serviceHealth(), this.#application?.problem)
   }
 
   async metrics(): Promise<string> {
@@ -124,8 +127,14 @@ export class DisklessMember implements Member {
     return (
       '# HELP klamm_diskless_ready 1 if this instance without a disk can use its cluster.\n' +
       `# TYPE klamm_diskless_ready gauge\nklamm_diskless_ready ${Number(isReady)}\n` +
-      (isReady ? '' : await unknownMetrics())
+      (isReady ? await this.#applicationMetrics() : await unknownMetrics())
     )
+  }
+
+  async #applicationMetrics(): Promise<string> {
+    if (this.#application?.problem === undefined) return ''
+    const { reasonsText } = await import('@klamm/node/metrics/health-metrics')
+    return reasonsText([{ code: 'application_not_started', severity: 'unready' }])
   }
 
   announceClosing(): void {

@@ -239,6 +239,7 @@ export class HostMember implements Member {
       ...this.#options,
       settings: { ...settings, privatePort },
       isUnused,
+      application: this.#runner.application,
       inherited: this.#status,
       isHostClosing: () => machine.ownership.closingSinceMs !== undefined && !server.isNeeded,
       onStatus: () => this.#onStatus(),

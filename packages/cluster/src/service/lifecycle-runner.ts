@@ -3,6 +3,7 @@
 import { present } from '@klamm/base/assert'
 import { backgroundClock, nodeClock } from '@klamm/base/clock'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
+import { ApplicationStart } from './application-start.ts'
 import type { Effect, Event, Facts, TimerName } from './core/events.ts'
 import { Lifecycle } from './core/lifecycle.ts'
 
@@ -12,6 +13,7 @@ export type Handlers = {
 
 export class LifecycleRunner {
   readonly machine: Lifecycle
+  readonly application: ApplicationStart
   readonly facts: Facts
   readonly log: Logger
   readonly clock: Clock
@@ -26,6 +28,7 @@ export class LifecycleRunner {
     const usual = { isOnDemand: false, isDevelopment: false, isInline: false, processStartMs }
     this.facts = { ...usual, ...facts }
     this.machine = new Lifecycle(this.facts)
+    this.application = new ApplicationStart(backgroundClock, log)
     this.log = log
     this.clock = clock
     this.#handlers = {

@@ -30,6 +30,11 @@ export function unknownHealth(reason: string): ServiceHealth {
   return { isLive: true, isReady: false, reasons: [reason], cluster }
 }
 
+export function withProblem(health: ServiceHealth, problem: string | undefined): ServiceHealth {
+  if (problem === undefined || health.reasons.includes(problem)) return health
+  return { ...health, isReady: false, reasons: [...health.reasons, problem] }
+}
+
 /** The metrics of a process that reaches no broker. */
 export async function unknownMetrics(): Promise<string> {
   return (await import('@klamm/node/metrics/health-metrics')).healthText([])
@@ -55,6 +60,8 @@ export interface RegistryUrls {
 
 export interface MemberOptions {
   readonly log: Logger
+  /** Why the application keeps the instance unready, for the metrics port. */
+  readonly application?: { readonly problem: string | undefined } | undefined
   /** Whether a queue definition has started it. It then does not keep the process running. */
   readonly isOnDemand?: boolean | undefined
   /** Whether it starts before any call needs it. That lasts until `host.use`. */

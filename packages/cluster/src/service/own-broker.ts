@@ -289,6 +289,7 @@ export class OwnBroker implements BrokerView {
     timer.cancel()
     const breaks = this.#supervisor.crashCount(this.#slot)
     const report = state.report && { ...state.report, breaks }
-    return { ...state, brokerId, report, hasApplication: true }
+    const applicationProblem = this.#options.application?.problem
+    return { ...state, brokerId, report, hasApplication: true, applicationProblem }
   }
 }

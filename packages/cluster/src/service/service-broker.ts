@@ -3,18 +3,16 @@
 
 import { randomInt } from 'node:crypto'
 import { isMainThread } from 'node:worker_threads'
-import { backgroundClock } from '@klamm/base/clock'
 import { ConfigError, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { ClientOwner, Kafka } from '@klamm/client'
 import { OpenClients } from '../clients/open-clients.ts'
 import { checkPositive } from '../faults/checks.ts'
-import { ApplicationStart } from './application-start.ts'
 import type { CloseLimits, Replacement } from './core/events.ts'
 import { replacementMs } from './core/ownership.ts'
 import { keepAlive, onDemandEnv } from './keep-alive.ts'
 import type { Handlers, LifecycleRunner } from './lifecycle-runner.ts'
-import { type Member, type ServiceHealth, unknownHealth } from './member.ts'
+import { type Member, type ServiceHealth, unknownHealth, withProblem } from './member.ts'
 import { type Probes, probesOf } from './probes.ts'
 import type { CloseOnSignalOptions } from './process/close-options.ts'
 import { ProcessDriver } from './process/process-driver.ts'
@@ -73,7 +71,6 @@ export class ServiceBroker implements AsyncDisposable {
   #waits: Set<AbortController> | undefined = new Set()
   #consumerClosedMs = Number.NEGATIVE_INFINITY
   #hasBeenReady = false
-  readonly #application: ApplicationStart
   readonly #ownerId = randomInt(2 ** 40).toString(36)
 
   /** Answers `/livez`, `/readyz` and `/startupz` in your server: `app.use(broker.probes)`. */
@@ -81,7 +78,7 @@ export class ServiceBroker implements AsyncDisposable {
     health: () => this.health(),
     isLive: () => !this.#runner.machine.isLost,
     isClosing: () => this.isClosed || this.#isExiting,
-    hasBeenReady: () => this.#hasBeenReady && this.#application.problem === undefined,
+    hasBeenReady: () => this.#hasBeenReady && this.#runner.application.problem === undefined,
   })
 
   private constructor(member: Member, runner: LifecycleRunner, settingsFor: SettingsFor) {
@@ -89,7 +86,6 @@ export class ServiceBroker implements AsyncDisposable {
     this.#member = member
     this.#log = runner.log
     this.#runner = runner
-    this.#application = new ApplicationStart(backgroundClock, runner.log)
     this.#settingsFor = settingsFor
     runner.handle(this.#handlers())
     this.#process = new ProcessDriver(process, runner, this.#clients, this.#settings)
@@ -253,7 +249,7 @@ export class ServiceBroker implements AsyncDisposable {
    */
   async readyAfter<T>(start: (() => T | PromiseLike<T>) | PromiseLike<T>): Promise<T> {
     try {
-      return await this.#application.run(() => {
+      return await this.#runner.application.run(() => {
         if (typeof start === 'function') return start()
         if (typeof start?.then === 'function') return start
         throw new ConfigError(`readyAfter takes a function or a promise, got ${typeof start}`)
@@ -269,10 +265,7 @@ export class ServiceBroker implements AsyncDisposable {
   async health(): Promise<ServiceHealth> {
     if (this.isClosed || this.#isExiting)
       return { ...unknownHealth('it is shutting down'), isLive: !this.#runner.machine.isLost }
-    const health = await this.#member.health()
-    const { problem } = this.#application
-    if (problem !== undefined)
-      return { ...health, isReady: false, reasons: [...health.reasons, problem] }
+    const health = withProblem(await this.#member.health(), this.#runner.application.problem)
     this.#hasBeenReady ||= health.isReady
     return health
   }
@@ -325,10 +318,11 @@ export class ServiceBroker implements AsyncDisposable {
     return this.#runner.machine.isExiting
   }
 
-  /** With `restoreIfEmpty`, a successor takes the broker over while this process still runs. */
+  /** A single instance with `restoreIfEmpty` loses its broker to a successor while it runs. */
   get #ownsBroker(): boolean {
     const { role } = this.#runner.machine.ownership
-    return role === 'owning' && !this.#member.host?.settings.backup?.restoreIfEmpty
+    const { backup, join = [] } = this.#member.host?.settings ?? {}
+    return role === 'owning' && !(backup?.restoreIfEmpty && join.length === 0)
   }
 
   get #settings(): ServiceSettings {

@@ -220,8 +220,10 @@ export async function startMember(
     warnOfJoin(environment.marks, false, log)
     if (!isOnDemand) await replaceUnusedBroker(undefined)
     const { DisklessMember } = await import('./diskless-member.ts')
-    const starting = DisklessMember.start(diskless, { log, isOnDemand })
-    return await ServiceBroker.start(starting, new LifecycleRunner(log, { isOnDemand }), declared)
+    const runner = new LifecycleRunner(log, { isOnDemand })
+    const { application } = runner
+    const starting = DisklessMember.start(diskless, { log, isOnDemand, application })
+    return await ServiceBroker.start(starting, runner, declared)
   }
   const checked = brokerSettings(sources)
   checkRuntime('broker')

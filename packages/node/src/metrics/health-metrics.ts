@@ -1,6 +1,6 @@
 // The verdict of health as metrics. Their labels come from fixed lists, and never name a topic.
 
-import { healthCodes } from '@klamm/protocol/health-codes'
+import { type HealthCode, healthCodes } from '@klamm/protocol/health-codes'
 import { clusterVerdict, type NodeState, readinessFindings } from './health.ts'
 import type { Sample } from './metric.ts'
 import { familyText } from './text-format.ts'
@@ -22,6 +22,14 @@ export function healthText(states: readonly NodeState[]): string {
     ...verdict.warnings.map(each => ({ ...each, severity: 'warning' })),
     ...states.flatMap(readinessFindings).map(each => ({ ...each, severity: 'unready' })),
   ]
+  const statuses = ['healthy', 'degraded', 'unavailable'].map(status => ({
+    labels: { status },
+    value: Number(status === verdict.status),
+  }))
+  return text('klamm_health_status', statuses) + reasonsText(findings)
+}
+
+export function reasonsText(findings: readonly { code: HealthCode; severity: string }[]): string {
   const reasons = new Map<string, Sample>()
   for (const { code, severity } of findings) {
     // The broker of a later release may have more codes than its supervisor.
@@ -29,11 +37,9 @@ export function healthText(states: readonly NodeState[]): string {
     const key = `${code} ${severity}`
     reasons.set(key, { labels, value: (reasons.get(key)?.value ?? 0) + 1 })
   }
-  const statuses = ['healthy', 'degraded', 'unavailable'].map(status => ({
-    labels: { status },
-    value: Number(status === verdict.status),
-  }))
-  const text = (name: keyof typeof healthMetrics, samples: readonly Sample[]): string =>
-    familyText({ name, type: 'gauge', help: healthMetrics[name], samples })
-  return text('klamm_health_status', statuses) + text('klamm_health_reasons', [...reasons.values()])
+  return text('klamm_health_reasons', [...reasons.values()])
+}
+
+function text(name: keyof typeof healthMetrics, samples: readonly Sample[]): string {
+  return familyText({ name, type: 'gauge', help: healthMetrics[name], samples })
 }

@@ -28,6 +28,8 @@ export interface NodeState {
   readonly refusal?: string | undefined
   /** Whether the broker's readiness is also that of the application which embeds it. */
   readonly hasApplication?: boolean
+  /** That this application is still starting, or has failed to. */
+  readonly applicationProblem?: string | undefined
 }
 
 export interface BrokerHealth {
@@ -93,6 +95,7 @@ export function readinessFindings(state: NodeState): Finding[] {
     const names = behind.slice(0, 5).map(({ topic, partition }) => `${topic}-${partition}`)
     add('under_replicated', `not in sync: ${listed({ count: behind.length, examples: names })}`)
   }
+  if (state.applicationProblem) add('application_not_started', state.applicationProblem)
   return reasons
 }
 
