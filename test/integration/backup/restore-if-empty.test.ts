@@ -1,6 +1,6 @@
 // `backup.restoreIfEmpty`: every run has a new disk, and only the graceful close makes a point.
 
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { RestorePoint } from '@klamm/broker/restore'
@@ -187,6 +187,13 @@ test('three instances restore their cluster, and one with an old disk joins it a
   await next[2].ready()
   expect(await append(next[2].client())).toBe(2)
   expect(readdirSync(oldDisk)).toContain('.replaced')
+
+  const [{ signal }, path] = [new AbortController(), newDisk()]
+  const point = await RestorePoint.open(openObjectStore(backupIn('three')), {}, signal)
+  const brokers = [{ brokerId: 1, zone: 'a', isVoter: true }]
+  await restoreDirectory(point, { path, brokers, onProgress() {} }, signal)
+  const generationIn = (at: string) => readFileSync(join(at, 'generation.json'), 'utf8')
+  expect(generationIn(join(path, 'broker-1'))).toBe(generationIn(oldDisk))
 }, 240_000)
 
 test('the option is refused for a cluster without a lease, and without a disk', async () => {

@@ -22,9 +22,10 @@ import { demand } from '../violation.ts'
  * - `cutOff`: the old cluster lives, also through an outage of the store.
  * - `unleased`: likewise, but it lacks the option.
  * - `isolated`: it reaches neither the new instances nor the store.
+ * - `survivor`: one broker loses the store. Later it alone is left, restarts, and is cut off.
  * - `rivals`: it has ended, and two sets of instances that cannot see each other start together.
  */
-export const disasters = ['lost', 'cutOff', 'unleased', 'isolated', 'rivals'] as const
+export const disasters = ['lost', 'cutOff', 'unleased', 'isolated', 'rivals', 'survivor'] as const
 export type Disaster = (typeof disasters)[number]
 
 const leaseMs = 4_000
@@ -86,6 +87,8 @@ class Run {
         return await this.#cutOff(old, saved)
       case 'isolated':
         return await this.#isolate(old, saved)
+      case 'survivor':
+        return await this.#survive(old, saved)
       case 'rivals':
         return await this.#race(old, saved)
     }
@@ -123,7 +126,7 @@ class Run {
     this.#bucket.setFaults({ isDown: true })
     await this.#runFor(3 * leaseMs)
     this.#bucket.setFaults()
-    await this.#runFor(4 * leaseMs)
+    await this.#runFor(5 * leaseMs)
     demand('LEASE-5', next.fleet.brokers.length === 0, () => 'a living cluster was replaced')
     await this.#checkServes(old, saved)
     const all = [...saved, ...(await this.#save(old))]
@@ -146,6 +149,29 @@ class Run {
     demand('LEASE-5', late === undefined, () => `${late?.value} was taken after the restore`)
     demand('LEASE-5', old.fleet.brokers.length === 0, () => 'the old brokers do not stop')
     await this.#loseDisks(next, [...saved, ...(await this.#save(next))])
+  }
+
+  async #survive(old: Service, saved: readonly string[]): Promise<void> {
+    const { fleet, acked } = old
+    const last = this.#random.pick(slots)
+    const id = fleet.instances.get(last)?.process?.broker?.brokerId
+    this.#bucket.unreachableFrom.add(fleet.node(last).name)
+    await this.#runFor(2 * leaseMs)
+    const count = acked.length
+    await this.#until('a broker without the store leads', () => {
+      const { brokerId, quorum } = fleet.controller ?? {}
+      const leaders = quorum?.image.topics.byName(topic)?.partitions.map(({ leader }) => leader)
+      return acked.length > count + 2 && ![brokerId, ...(leaders ?? [id])].includes(id)
+    })
+    this.#bucket.unreachableFrom.clear()
+    await this.#checkServes(old, saved)
+    for (const slot of slots) fleet.crash(slot, 'process')
+    fleet.start(last)
+    const next = this.#start('new-')
+    await this.#runFor(4 * leaseMs)
+    demand('LEASE-5', next.fleet.brokers.length === 0, () => 'a survivor was replaced')
+    fleet.remove(last, 'process')
+    await this.#checkServes(next, saved)
   }
 
   async #race(old: Service, saved: readonly string[]): Promise<void> {
@@ -195,7 +221,7 @@ class Run {
     const { scheduler } = this.#world
     const shape = { slots, expect: 3, dataBrokers: 3, dnsLagMs: 200 }
     const scenario = { ...scenarioOf(this.#seed, 0), ...shape }
-    const config = new Map(configOf(scenario))
+    const config = new Map([...configOf(scenario), ['klamm.demotion.enable', 'true']])
     config.delete('klamm.autopilot.replace.after.ms')
     const fleet = new Fleet(this.#world, scenario, config, this.#site(prefix, restores))
     this.#fleets.push(fleet)

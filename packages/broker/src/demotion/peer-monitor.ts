@@ -124,6 +124,11 @@ export class PeerMonitor implements MetadataPublisher, Disposable {
       this.#view.link(to.nodeId)?.heartbeatSent(nowMs)
   }
 
+  /** Counts the disk as hung until `ended`, for a broker whose storage fails in another way. */
+  stall(ended: Promise<void>): void {
+    this.#onWrite(ended, 0)
+  }
+
   [Symbol.dispose](): void {
     this.#isStopped = true
     this.#dueMs = 0

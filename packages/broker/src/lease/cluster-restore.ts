@@ -32,8 +32,6 @@ export interface ClusterRestoreOptions extends ClusterLeaseOptions, WantedBackup
   readonly zone: string | undefined
   /** Whether an empty cluster starts if the backup has no point. */
   readonly mayBootstrap: boolean
-  /** What marks a one-off process. It never restores, because its end would lose the cluster. */
-  readonly oneOff?: string | undefined
 }
 
 /** The methods that look for an obstacle resolve with what the instance must wait for, if any. */
@@ -128,8 +126,7 @@ export class ClusterRestore implements AsyncDisposable {
   }
 
   async #obstacle(signal: AbortSignal): Promise<string | undefined> {
-    const { store, oneOff, mayBootstrap } = this.#options
-    if (oneOff !== undefined) return `a one-off process (${oneOff}) does not restore the cluster`
+    const { store, mayBootstrap } = this.#options
     const lease = this.#lease ?? (await this.#askHolder(signal))
     if (lease.failure !== undefined) throw lease.failure.error
     const alive =
@@ -137,7 +134,14 @@ export class ClusterRestore implements AsyncDisposable {
       'restored: check join and the network, or stop it'
     if (!this.#isFree(lease))
       return this.#hasAnswer ? alive : "waiting for the backup's lease, to restore the cluster"
-    const { point, history, term } = await this.#newest(signal)
+    const { point, history, term, newer } = await this.#newest(signal)
+    if (newer !== undefined) {
+      // Its cluster may be running, with another lease.
+      throw new ConfigError(
+        `backup.restoreIfEmpty: the history "${newer}" has newer points than "${history}". Set ` +
+          'backup.history to it, or delete its folder if it is not needed',
+      )
+    }
     this.#term = term
     if (point === undefined && !mayBootstrap)
       throw new ConfigError(`${store.location} has nothing to restore, and bootstrap is false`)
@@ -165,14 +169,15 @@ export class ClusterRestore implements AsyncDisposable {
     return lease
   }
 
-  /** During an outage of the store the holder cannot answer, so the wait begins again after it. */
-  #isFree({ observed, failedMs }: Lease): boolean {
-    if (observed === undefined) return false
-    const ageMs = Math.min(observed.ageMs, this.#options.clock.monotonicMs() - failedMs)
+  /** After an outage of the store, the wait begins again when the holder's requests have ended. */
+  #isFree({ observed, failure, failedMs }: Lease): boolean {
+    if (observed === undefined || failure !== undefined) return false
+    const answerableMs = failedMs + (observed.entry?.holder.leaseMs ?? 0)
+    const ageMs = Math.min(observed.ageMs, this.#options.clock.monotonicMs() - answerableMs)
     return isFree({ ...observed, ageMs }, this.#self)
   }
 
-  /** A cluster without the option holds no lease, but its controller answers copies of its disks. */
+  /** A cluster without the option holds no lease, but it answers copies of its disks. */
   async #isWriterAlive(history: string, signal: AbortSignal): Promise<boolean> {
     const { store, clock } = this.#options
     const entries = new NumberedObjects<WriterEntry>(store, writerFolder(history))

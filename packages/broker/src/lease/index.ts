@@ -1,5 +1,5 @@
 // The entry point `@klamm/broker/lease`.
 
-export { ClusterLease } from './cluster-lease.ts'
+export { ClusterLease, leasedLineage } from './cluster-lease.ts'
 export { ClusterRestore } from './cluster-restore.ts'
 export { SingleInstance } from './single-instance.ts'

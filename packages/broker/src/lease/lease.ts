@@ -43,7 +43,7 @@ export class Lease {
   readonly history: string
   /** Why the store cannot be read or written, and the monotonic time of the first failure. */
   failure: { readonly error: ObjectStoreError; readonly sinceMs: number } | undefined
-  /** The monotonic time of the last failure. */
+  /** The monotonic time until which the store has last been failing. */
   failedMs = Number.NEGATIVE_INFINITY
   /** The entry that this instance last tried to follow with its own `held`, to get the lease. */
   takenFrom: LeaseEntry | undefined
@@ -139,6 +139,7 @@ export class Lease {
       if (next?.kind === 'held' && !this.isHeld) this.takenFrom = this.#seen?.entry
       if (next !== undefined) await this.#exchange(next, outer)
       this.#hasAsked ||= next?.kind === 'asked'
+      if (this.failure !== undefined) this.failedMs = clock.monotonicMs()
       this.failure = undefined
     } catch (cause) {
       outer.throwIfAborted()

@@ -12,6 +12,8 @@ export interface ServingLease {
   readonly isValid: boolean
   /** Set if all brokers of a cluster hold it, and so do copies of their disks. */
   readonly isShared?: boolean
+  /** Calls `tell` whenever a shared lease runs out, with a promise of its renewal. */
+  onLapse?(tell: (renewed: Promise<void>) => void): void
   /** Whether the disk was restored after the lease of the previous instance had run out. */
   readonly followsKill?: boolean
   /** Undefined while the broker takes new requests. */

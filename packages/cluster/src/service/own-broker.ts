@@ -265,7 +265,8 @@ export class OwnBroker implements BrokerView {
   #crashed(error: Error): void {
     this.#host = undefined
     this.#lastFailure = error
-    this.#isUploadDue = this.#status.hasBeenReady && this.#settings?.backup?.restoreIfEmpty === true
+    const { backup, join } = this.#settings ?? {}
+    this.#isUploadDue = this.#status.hasBeenReady && !!backup?.restoreIfEmpty && !join?.length
     this.#update({ phase: 'crashed', error: error.message })
     this.#supervisor.recordCrash(this.#slot, error)
   }

@@ -21,6 +21,7 @@ import { tuningOf } from '@klamm/broker/config'
 import type { CodedNotice } from '@klamm/protocol/health-codes'
 import type { BackupOptions } from '../config/backup-option.ts'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
+import { marksFor } from '../config/platform-marks.ts'
 import { isUnused } from '../directory/first-start.ts'
 import { fullDiskAdvice } from '../directory/full-disk.ts'
 import { generationFile, repairGenerationFile } from '../directory/generation.ts'
@@ -48,6 +49,8 @@ import type { RestoringCluster } from './restoring-cluster.ts'
 export interface HostBrokerOptions extends PeerNetworkOptions {
   /** Aborts the wait for other instances; `opened` then rejects with `signal.reason`. */
   readonly signal?: AbortSignal
+  /** See `MembershipOptions`. Default: the check that the backup is the cluster's own. */
+  readonly checkCluster?: (clusterId: string) => Promise<void>
   /** Where the broker runs. Default: on an application's event loop. */
   readonly mode?: MemoryPlacement['mode']
   /** See `BrokerOptions` of `startBroker`. Resolves with the problem, if it has failed. */
@@ -241,12 +244,16 @@ export class HostBroker {
     const { LeasedHost, prepareBackup } = await import('./leased-host.ts')
     const settings = await prepareBackup(given, wanted, options)
     const { backup } = settings
-    if (backup === undefined || backup.lease === false) return await this.#open(settings, options)
     if (settings.join?.length) {
-      const { restoringCluster } = await import('./restoring-cluster.ts')
+      const { restoringCluster, checkPreviewsCluster } = await import('./restoring-cluster.ts')
+      const checkCluster = (id: string): Promise<void> => checkPreviewsCluster(wanted, id)
+      if (backup === undefined) return await this.#open(settings, { ...options, checkCluster })
       this.#restoring = await restoringCluster(settings, backup, this.#log, it => this.#fail(it))
-      return await this.#open(settings, options)
+      // A one-off process only joins, because its end would take a restored cluster with it.
+      const expect = marksFor(backup, settings.marks).oneOff ? undefined : settings.expect
+      return await this.#open({ ...settings, expect }, options)
     }
+    if (backup === undefined || backup.lease === false) return await this.#open(settings, options)
     this.#leased = new LeasedHost(settings, backup, options, error => this.#fail(error))
     await this.#leased.prepare(options.signal)
     await this.#open(settings, options)
@@ -413,7 +420,7 @@ async function membershipOf(
   warning: () => string | undefined,
   onFailure: (error: unknown) => void,
 ): Promise<Membership | FixedMembership> {
-  const { log, mode = 'inline' } = options
+  const { log, mode = 'inline', checkCluster = id => checkBackup(settings, id, log) } = options
   const certificates: LoadedCertificates = new Map()
   const opener =
     (storage?: StorageEngine): OpenMember =>
@@ -477,7 +484,7 @@ async function membershipOf(
     log,
     open: opener(storage),
     checkPorts,
-    ...(!isClusterKnown && { checkCluster: id => checkBackup(settings, id, log) }),
+    ...(!isClusterKnown && { checkCluster }),
     onFailure,
   })
 }

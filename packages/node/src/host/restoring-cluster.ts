@@ -1,11 +1,11 @@
 // Prepares one of several instances for `backup.restoreIfEmpty`
 // (docs/internals/design/backup.md#a-clusters-lease).
 
-import type { Logger } from '@klamm/base/env'
+import { ConfigError, type Logger } from '@klamm/base/env'
 import { nodeClock, systemRandom } from '@klamm/base/node'
+import { readClaim } from '@klamm/broker/backup-claim'
 import { ClusterLease, ClusterRestore } from '@klamm/broker/lease'
 import type { BackupOptions } from '../config/backup-option.ts'
-import { marksFor } from '../config/platform-marks.ts'
 import { generationFile } from '../directory/generation.ts'
 import { discardData, forgetIfEmpty, isBeingDiscarded } from '../directory/leased.ts'
 import { isRestorable } from '../directory/restored.ts'
@@ -20,7 +20,7 @@ export interface RestoringCluster {
 
 /** Sets the data of a replaced cluster aside, so that the instance joins the new one. */
 export async function restoringCluster(
-  { dataDirectory: path, zone, marks, mayBootstrap = true }: BrokerSettings,
+  { dataDirectory: path, zone, mayBootstrap = true }: BrokerSettings,
   backup: BackupOptions,
   log: Logger,
   onFailure: (error: unknown) => void,
@@ -36,7 +36,16 @@ export async function restoringCluster(
   const { history, leaseMs = defaultLeaseMs } = backup
   const store = openObjectStore(backup)
   const env = { clock: nodeClock, random: systemRandom(), log, store, leaseMs, onFailure }
-  const { oneOff } = marksFor(backup, marks)
-  const restore = new ClusterRestore({ ...env, history, zone, mayBootstrap, oneOff })
+  const restore = new ClusterRestore({ ...env, history, zone, mayBootstrap })
   return { lease: new ClusterLease(env), restore }
+}
+
+/** A preview has no backup and no lease, so it must not be a broker of the cluster that has. */
+export async function checkPreviewsCluster(backup: BackupOptions, id: string): Promise<void> {
+  const claim = await readClaim(openObjectStore(backup), new AbortController().signal)
+  if (claim?.clusterId !== id) return
+  throw new ConfigError(
+    'join leads this preview to the cluster that owns the backup: give it its own join and ' +
+      "peers.secret, or set backup.runsAs to 'service'",
+  )
 }

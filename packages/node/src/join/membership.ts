@@ -196,7 +196,7 @@ export class Membership implements AsyncDisposable {
       signal,
     )
     if (!isReady) return
-    lease?.hold(broker.quorum.image, fence.lineage, by => fence.replace(by))
+    lease?.hold(broker.quorum.image, fence)
     await restore?.[Symbol.asyncDispose]()
   }
 
@@ -233,6 +233,7 @@ export class Membership implements AsyncDisposable {
     peers.serve(broker.quorum)
     this.#fenceWatch = failWhenFenced(watch, broker)
     if (join.length === 0) return broker
+    if (isReturning) this.#options.lease?.answer(broker.quorum.image, fence)
     if (this.#options.lease)
       this.#tasks.spawn('lease', signal => this.#holdLease(broker, fence, signal))
     this.#tasks.spawn('search for the original', signal =>

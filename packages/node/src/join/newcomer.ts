@@ -118,6 +118,8 @@ export class Newcomer {
       ? `waiting for cluster ${this.#met}, which no longer answers; if it is gone for good, ` +
         'restart this instance'
       : step.reason
+    if (this.seesMember && this.#options.restore)
+      this.reason += '. The backup is restored only when no instance of that cluster runs'
     if (this.#awaitsUse) this.reason = unusedReason
     return undefined
   }

@@ -6,6 +6,7 @@ import { uuidFrom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
 import { lockDirectory, nodeClock, removeTree, systemRandom } from '@klamm/base/node'
 import { openLmdbEngine } from '@klamm/broker'
+import { leasedLineage } from '@klamm/broker/lease'
 import {
   type OnProgress,
   type RestoredBroker,
@@ -13,6 +14,7 @@ import {
   type RestorePoint,
   restore,
 } from '@klamm/broker/restore'
+import { generationFile } from '../directory/generation.ts'
 import {
   brokerDirectory,
   isRestorable,
@@ -50,7 +52,11 @@ export async function restoreDirectory(
   signal: AbortSignal,
 ): Promise<string> {
   const env = { clock: nodeClock, random: systemRandom(), log: silentLogger }
+  // Otherwise the lease and the clients of a cluster that restores itself would reject the result.
+  const lineage = cloneId === undefined ? await leasedLineage(point.history, signal) : ''
   const { history } = await fillDirectory(path, planned, async brokers => {
+    for (const { brokerId } of lineage === '' ? [] : brokers)
+      generationFile(brokerDirectory(path, brokerId)).write({ lineage })
     const options = { brokers, continuesHistory, cloneId, onProgress }
     return { ...(await restore(point, env, options, signal)), point, cloneId }
   })

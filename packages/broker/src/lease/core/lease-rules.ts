@@ -59,13 +59,6 @@ export type LeaseEntry = {
     }
 )
 
-export interface ClusterTerms {
-  /** The Raft term. */
-  readonly term: number
-  /** The term of the restore that made the cluster; 0 without one. */
-  readonly restoreTerm: number
-}
-
 export type Goal =
   /** Appends nothing but the holder's answers. */
   | { readonly kind: 'watch' }
@@ -79,7 +72,7 @@ export type Goal =
       readonly lineage?: string
     }
   /** Holds the lease with the other brokers of a cluster, unless that has been replaced. */
-  | ({ readonly kind: 'share' } & ClusterTerms)
+  | { readonly kind: 'share'; readonly term: number }
   /**
    * Takes the lease for a disk with data, of this Raft term, unless the data is outdated. While it
    * `declines`, it removes successors from the lease, and those that are alive ask again.
@@ -138,14 +131,11 @@ export function isHeldBy(entry: LeaseEntry | undefined, { runId, lineage }: Inst
 }
 
 /** Whether a restore has taken the lease from the cluster of `self`. That is never undone. */
-export function isReplaced(observed: Observed, self: Instance, terms: ClusterTerms): boolean {
+export function isReplaced(observed: Observed, self: Instance, term: number): boolean {
   const { entry, hasHeld } = observed
   if (entry === undefined || isHeldBy(entry, self)) return false
-  if (hasHeld) return true
-  // The cluster may have grown from the single instance that held the lease.
-  if (entry.holder.lineage === undefined) return terms.term < entry.holder.term
-  // Only `klamm restore` after the holder's restore has jumped past the holder's term.
-  return terms.restoreTerm < entry.holder.term + jumps.term
+  // A cluster of this Raft term may have grown from the single instance that held the lease.
+  return hasHeld || entry.holder.lineage !== undefined || term < entry.holder.term
 }
 
 /** Whether `self` may take the lease without asking. */
@@ -189,7 +179,7 @@ export function isOutdated(observed: Observed, self: Instance, term: number): bo
 
 /** The entry that `self` appends now, if any. */
 export function nextEntry(observed: Observed, self: Instance, goal: Goal): LeaseEntry | undefined {
-  if (goal.kind === 'share') return sharedEntry(observed, self, goal)
+  if (goal.kind === 'share') return sharedEntry(observed, self, goal.term)
   const { entry } = observed
   if (entry !== undefined && isHeldBy(entry, self)) {
     const { holder, successor } = entry
@@ -218,16 +208,12 @@ export function nextEntry(observed: Observed, self: Instance, goal: Goal): Lease
 }
 
 /** A cluster never hands over, so its answers name no successor. */
-function sharedEntry(
-  observed: Observed,
-  self: Instance,
-  own: ClusterTerms,
-): LeaseEntry | undefined {
+function sharedEntry(observed: Observed, self: Instance, term: number): LeaseEntry | undefined {
   const { entry } = observed
   if (entry === undefined || !isHeldBy(entry, self)) {
-    if (isReplaced(observed, self, own)) return undefined
+    if (isReplaced(observed, self, term)) return undefined
     if (!isFree(observed, self)) return question(observed, undefined)
-    return { kind: 'held', holder: { ...self, term: Math.max(own.term, entry?.holder.term ?? 0) } }
+    return { kind: 'held', holder: { ...self, term: Math.max(term, entry?.holder.term ?? 0) } }
   }
   const { holder } = entry
   // A restore must wait for the broker whose lease lasts longest.

@@ -71,7 +71,7 @@ export function createPeerMonitor(
   { stores, listeners }: { readonly stores: BrokerStores; readonly listeners: BrokerListeners },
   peers: PeerChannels,
 ): PeerMonitor {
-  return new PeerMonitor({
+  const monitor = new PeerMonitor({
     brokerId: options.brokerId,
     env,
     staticConfigs: options.config,
@@ -79,6 +79,7 @@ export function createPeerMonitor(
     stores,
     quorum: () => later.quorum,
     onStuck: () => {
+      if (options.lease?.isValid === false) return
       env.log.warn(
         'the disk does not respond: disconnecting clients, so that they use other brokers',
       )
@@ -86,6 +87,9 @@ export function createPeerMonitor(
     },
     onFailure,
   })
+  // A broker that alone has lost the backup's store refuses clients, so others must lead.
+  options.lease?.onLapse?.(renewed => monitor.stall(renewed))
+  return monitor
 }
 
 export function createLiveRecovery(
