@@ -10,6 +10,7 @@ import { parseYamlDocument } from '@klamm/node/config/yaml/document'
 import { isInNamespaces, runInNamespaces } from '../../../../scripts/hosts/namespaces.ts'
 import { VethNetwork } from '../../../../scripts/hosts/veth-network.ts'
 import { readFile } from '../../../../scripts/repository.ts'
+import { eventually } from '../../../integration/eventually.ts'
 import { Instance } from './instance.ts'
 import { Load } from './load.ts'
 
@@ -47,6 +48,9 @@ async function up(service: 'api' | 'worker'): Promise<Instance> {
   const { command, environment, ports, volumes, healthcheck, stop_grace_period } = services[service]
   assert.equal(stop_grace_period, '30s')
   const id = ++containers
+  // The kernel reports a new link as running up to a second late, and until then Node omits it.
+  const link = ['-n', `broker-${id}`, 'link', 'show', 'eth0']
+  await eventually(async () => /state UP/.exec((await execute('ip', link)).stdout)?.[0], 'a link')
   if (service === 'api') writeFileSync(hosts, `127.0.0.1 localhost\n${network.host(id)} api\n`)
   const variables = { ...environment }
   if (environment.KLAMM_BROKER_DATA_DIRECTORY !== undefined) {

@@ -13,7 +13,7 @@ import { Instance } from './instance.ts'
 import { Load } from './load.ts'
 import { checkReadme, furtherVariable, guide, variablesIn } from './manual.ts'
 
-/** Each machine has a peer port and an HTTP port. The last one has no disk. */
+/** Each machine has a port for peers, HTTP and metrics. The last one has no disk. */
 const machines = { blue: [0, 1, 2], green: [3, 4, 5], api: 6, count: 7 } as const
 const addEveryMs = 700
 
@@ -22,7 +22,7 @@ export async function deployRecipe(builder: Builder, directory: string): Promise
   checkReadme()
   const build = await builder(join(directory, 'project'))
   const startMs = performance.now()
-  await using service = new Service(build, directory, await freePorts(2 * machines.count))
+  await using service = new Service(build, directory, await freePorts(3 * machines.count))
   const hold = furtherVariable('HOLD_MS')
   const later = furtherVariable('BOOTSTRAP')
 
@@ -45,7 +45,7 @@ export async function deployRecipe(builder: Builder, directory: string): Promise
 /** A build whose workers never start stops a deploy at its first instance, on any disk. */
 export async function deployWithoutWorkers(directory: string): Promise<string> {
   const build = await buildPlain(join(directory, 'project'))
-  await using service = new Service(build, directory, await freePorts(2 * machines.count))
+  await using service = new Service(build, directory, await freePorts(3 * machines.count))
   const later = furtherVariable('BOOTSTRAP')
   const good = await Promise.all(machines.blue.map(machine => service.start(machine, {})))
   await service.startTraffic()
@@ -60,7 +60,7 @@ export async function deployWithoutWorkers(directory: string): Promise<string> {
 /** Two rolling deploys with a CPU limit: with kept disks, and then with new ones. */
 export async function deployLimited(cores: number, directory: string): Promise<string> {
   const build = await buildPlain(join(directory, 'project'))
-  await using service = new Service(build, directory, await freePorts(2 * machines.count))
+  await using service = new Service(build, directory, await freePorts(3 * machines.count))
   service.cores = cores
   const timed = <T>(what: string, step: Promise<T>, startMs = performance.now()): Promise<T> =>
     step.finally(() => report(what, startMs))
@@ -208,6 +208,8 @@ class Service implements AsyncDisposable {
       KLAMM_BROKER_DATA_DIRECTORY: this.diskOf(machine),
       KLAMM_BROKER_JOIN: peers.join(),
       KLAMM_BROKER_PEERS_SECRET: this.#secret,
+      KLAMM_BROKER_METRICS: `127.0.0.1:${port + machines.count}`,
+      KLAMM_BROKER_METRICS_TOKEN: this.#secret,
     }
     const stated = Object.entries(variablesIn(guide, 'Variables'))
     const instance = new Instance({
