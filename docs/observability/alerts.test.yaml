@@ -319,3 +319,13 @@ tests:
       - expr: count(ALERTS{alertname="KafkaBrokerAway",alertstate="firing"})
         eval_time: 6m
         exp_samples: [{ labels: '{}', value: 2 }]
+
+  - name: an application that does not start needs attention, and a recent upgrade does not
+    interval: 1m
+    input_series:
+      - { series: 'klamm_health_reasons{job="a",code="application_not_started",kind="unready"}', values: 1x7 }
+      - { series: 'klamm_health_reasons{job="a",code="upgrade_unfinished",kind="warning"}', values: 1x7 }
+    promql_expr_test:
+      - expr: count by (code) (ALERTS{alertname="KlammNeedsAttention",alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{code="application_not_started"}', value: 1 }]

@@ -41,6 +41,7 @@ groups:
         expr: >-
           max by (job, code, runbook) (
             klamm_health_reasons{kind="warning", code!="upgrade_unfinished"}
+            or klamm_health_reasons{code="application_not_started"}
             or (klamm_health_reasons{code="upgrade_unfinished"} and on (job, code) klamm_health_reasons offset 7d)
           )
         for: 5m
