@@ -97,7 +97,8 @@ export class AutopilotReadiness {
     const obstacles = blocked.map(({ action, reason }) => `; ${action}: ${reason}`).join('')
     return (
       awaitedPartition(image) ??
-      `the data is being copied to broker ${copying.join(', ')}, so that the older instances may stop${obstacles}`
+      `the data is being copied to broker ${copying.join(', ')}, so that the older instances ` +
+        `may stop${obstacles}`
     )
   }
 }
