@@ -2,11 +2,13 @@
 // process that ends.
 
 import { createRequire } from 'node:module'
+import { silentLogger } from '@klamm/base/env'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
+import type { OpenClients } from '../../../packages/cluster/src/clients/open-clients.ts'
 import { testCluster } from '../test-cluster.ts'
 import { bullmqOn } from './bullmq-objects.ts'
 
@@ -64,6 +66,26 @@ test('a closing broker lets running and claimed jobs finish, and starts no other
   const counts = await bullmqOn(second.client()).queue('mail').getJobCounts()
   expect(counts).toMatchObject({ completed: 1, active: 0, waiting: 2 })
   expect(bull.errors).toEqual([])
+})
+
+test('a worker that its owner closes names the job whose result no broker has confirmed', async () => {
+  await using cluster = await testCluster({ zones: 1 })
+  const warn = vi.fn()
+  const client = cluster.client({ env: { log: { ...silentLogger, warn } } })
+  const owner = Object.assign(client.origin().owner as OpenClients, { isExiting: true })
+  const bull = bullmqOn(client)
+  await bull.queue('mail').add('job', 0, { jobId: 'welcome' })
+  const backend = bull.worker('mail', null).getBackend()
+  const [json] = await backend.moveToActive('token')
+  await cluster.faults.hold({ api: 'AlterJobs' })
+  const ended = Promise.allSettled([backend.moveToCompleted(json, 1, false, 'token', false)])
+  const closed = owner.close(50)
+  await expect.poll(() => warn).toHaveBeenCalled()
+  await cluster.faults.heal()
+  await Promise.all([closed, ended])
+  expect(owner.hasUnconfirmedResults).toBe(true)
+  const fields = { queue: 'mail', jobs: 1, jobIds: 'welcome' }
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('may run again'), fields)
 })
 
 test('delays, schedulers and metrics follow the faked time of the application', async () => {
