@@ -7,3 +7,6 @@ export * from './job-fields.ts'
 export * from './job-operations.ts'
 export * from './job-queries.ts'
 export * from './job-steps.ts'
+
+/** The message of an error that follows the append. Clients compare it, so it must not change. */
+export const mayNotBeCommitted = 'the change of the job store may not be committed'

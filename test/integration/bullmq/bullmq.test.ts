@@ -330,6 +330,15 @@ describe('limits', () => {
     expect(thrown?.stacktrace?.at(-1)).toMatch(/^Error: 8x/)
   })
 
+  test.each([2e6, 9e6])('a job whose result has %d bytes is not run again', async size => {
+    const { bull, name, queue } = start()
+    await queue.add('job', 0, { attempts: 3 })
+    bull.worker(name, async () => text(size))
+    await expect.poll(() => queue.getFailedCount()).toBe(1)
+    const failedReason = expect.stringContaining('the limit is 1048576')
+    expect(await queue.getJob('1')).toMatchObject({ attemptsStarted: 1, failedReason })
+  })
+
   test('a full log refuses more lines', async () => {
     const { queue } = start()
     const [lines, length] = (await queue.addBulk(bulk(2))) as [Job, Job]

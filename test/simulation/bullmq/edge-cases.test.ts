@@ -245,3 +245,39 @@ test('a queue takes a limited number of workers and listeners', async () => {
   for (const process of '123456789') await present(process)
   await expect(present('last')).rejects.toThrow('at most 10000 workers and listeners')
 })
+
+test('a full store holds up only adds, which keep their order', async () => {
+  const { site, app, queue, worker, settle } = await start()
+  await settle(Promise.all([1, 2].map(data => app.add(queue, data))))
+  const { disk } = site.cluster.node(1)
+  disk.set({ capacityBytes: 1e9 })
+  disk.fillUpTo(45e6)
+  await site.runFor(6_000)
+  const startMs = app.now
+  const adds = [app.add(queue, 3)]
+  expect(await settle(claim(worker, 'a'))).toMatchObject({ id: '1' })
+  adds.push(app.add(queue, 4))
+  const cleaned = queue.cleanJobsByState('wait', app.now)
+  adds.push(app.add(queue, 5))
+  expect(await settle(queue.getCounts(['wait', 'active']))).toEqual([0, 1])
+  expect(await settle(cleaned)).toEqual(['2'])
+  expect(app.now - startMs).toBeLessThan(1_000)
+  disk.set({ capacityBytes: 1e10 })
+  expect(await settle(Promise.all(adds))).toEqual(['3', '4', '5'])
+})
+
+test('an idle worker writes nothing, and gets a delayed job when it is due', async () => {
+  const { site, app, queue, worker, settle } = await start()
+  await settle(app.add(queue, 1, { delay: 65_000 }))
+  const dueAt = (await settle(worker.moveToActive('a')))[3] as number
+  const endOffset = () => site.leader('b')!.log.logEndOffset
+  const before = endOffset()
+  for (let i = 0; i < 6; i++) {
+    await settle(worker.moveStalledJobsToWait())
+    expect(await settle(worker.waitForJob(10))).toBeNull()
+    expect(await settle(worker.moveToActive('a'))).toEqual([null, 0, 0, dueAt])
+  }
+  expect(endOffset()).toBe(before)
+  await settle(worker.waitForJob((dueAt - app.now) / 1_000))
+  expect(await settle(claim(worker, 'a'))).toMatchObject({ id: '1' })
+})

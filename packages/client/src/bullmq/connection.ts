@@ -105,13 +105,19 @@ export class Connection {
     const ms = blockTimeout * 1000
     // A worker that knows a due time waits just until then, and need not be told again.
     const before = Math.max(0, this.#queue.now() + ms - 2)
-    const score = await this.#block(ms, Number.POSITIVE_INFINITY, (waitMs, signal) =>
-      this.#queue.link.wait(
+    let isAnswered = false
+    const score = await this.#block(ms, Number.POSITIVE_INFINITY, async (waitMs, signal) => {
+      isAnswered = false
+      const answer = await this.#queue.link.wait(
         ms => ({ for: 'job', client: this.#queue.id, before, waitMs: ms }),
         waitMs,
         signal,
-      ),
-    )
+      )
+      isAnswered = true
+      return answer
+    })
+    if (score !== null || !isAnswered) this.#queue.empty = undefined
+    else if (this.#queue.empty !== undefined) this.#queue.empty.isConfirmed = true
     return score === null ? null : { member: '0', score }
   }
 

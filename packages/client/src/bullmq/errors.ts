@@ -1,6 +1,9 @@
 // The errors that BullMQ and its users expect of a backend. Programs compare their texts and codes.
 
+import { Buffer } from 'node:buffer'
 import type { BullmqDenial } from '@klamm/protocol/bullmq'
+import { jobLimits } from '@klamm/protocol/jobs'
+import { KafkaError } from '../errors.ts'
 
 /** The names that BullMQ's messages have for the command and for what it was about. */
 export interface Subject {
@@ -52,6 +55,15 @@ export function deniedError({ denied }: BullmqDenial, subject: Subject): Error {
   // BullMQ does not retry a job after an error with this name.
   if (denied === 'failedChildren') error.name = 'UnrecoverableError'
   return error
+}
+
+/** The processor has done its work, so the error has the name that ends BullMQ's retries. */
+export function resultTooLarge(json: string, cause: unknown): Error {
+  const message =
+    `the job's result has ${Buffer.byteLength(json)} bytes, but the limit is ` +
+    `${jobLimits.payloadBytes}; store it elsewhere, and return a reference`
+  const error = new KafkaError('MESSAGE_TOO_LARGE', message, { cause })
+  return Object.assign(error, { name: 'UnrecoverableError' })
 }
 
 /** BullMQ knows a closed connection by this text. */

@@ -42,7 +42,8 @@ export class Lanes {
     this.#current = this.#main
   }
 
-  run(command: BullmqCommand): Promise<BullmqResult | BullmqDenial> {
+  /** An add has `onFull`, which is called if it has to wait for space. */
+  run(command: BullmqCommand, onFull?: () => void): Promise<BullmqResult | BullmqDenial> {
     const isEnding = endings.has(command.do)
     const isFree = isEnding || command.do === 'claim' || command.do === 'add'
     const lane = command.do === 'finish' && this.#earlier === 0 ? this.#laneForResult() : this.#main
@@ -69,13 +70,13 @@ export class Lanes {
       }
       lane.count += 1
       if (!isFree) this.#earlier += 1
-      lane.operations.enqueue(0, { op: 'bullmq', command }, { settle }, 0)
+      lane.operations.enqueue(0, { op: 'bullmq', command }, { settle, onFull }, 0)
     })
-    lane.last = result
+    if (onFull === undefined) lane.last = result
     return result
   }
 
-  /** Resolves when the commands so far have been answered. */
+  /** Resolves when the commands so far, apart from adds, have been answered. */
   idle(): Promise<unknown> {
     return Promise.allSettled([this.#main.last, this.#side.last])
   }

@@ -1,5 +1,6 @@
 // A process's connection to the job store of one BullMQ queue, which all its `Queue`, `Worker` and
 // `QueueEvents` objects share. Commands keep their order, and a query sees the earlier commands.
+// The exception is an add that waits for space in a full store.
 
 import { DescribeJobs } from '@klamm/protocol'
 import type {
@@ -57,6 +58,9 @@ export class Link {
   /** Set while the queue is being opened or deleted. Calls wait for it in their order. */
   #waiting: ((store: Promise<OpenStore>) => void)[] | undefined
   #lastCommand: Promise<unknown> = Promise.resolve()
+  #lastAdd: Promise<unknown> = Promise.resolve()
+  /** Resolves when the last add has been answered, or waits for space. */
+  #lastAddTried: Promise<unknown> = Promise.resolve()
   readonly #reads: Read[] = []
   #isReading = false
 
@@ -83,13 +87,21 @@ export class Link {
   }
 
   /** Resolves when the commands so far have been answered. */
-  async idle(): Promise<void> {
-    await Promise.allSettled([this.#lastCommand, this.#store?.lanes.idle()])
+  async idle(adds: Promise<unknown> = this.#lastAdd): Promise<void> {
+    await Promise.allSettled([adds, this.#lastCommand, this.#store?.lanes.idle()])
   }
 
   command(command: BullmqCommand): Promise<BullmqResult | BullmqDenial> {
-    const result = this.#onStore(({ lanes }) => lanes.run(command))
-    this.#lastCommand = result
+    if (command.do !== 'add' && command.do !== 'flow') {
+      const result = this.#onStore(({ lanes }) => lanes.run(command))
+      this.#lastCommand = result
+      return result
+    }
+    const { promise, resolve } = Promise.withResolvers<unknown>()
+    const result = this.#onStore(({ lanes }) => lanes.run(command, () => resolve(undefined)))
+    result.then(resolve, resolve)
+    this.#lastAdd = result
+    this.#lastAddTried = promise
     return result
   }
 
@@ -236,7 +248,7 @@ export class Link {
     while (this.#reads.length > 0) {
       await new Promise<void>(resolve => this.core.env.clock.setTimer(0, resolve))
       const batch = this.#reads.slice(0, apart-- > 0 ? 1 : jobLimits.items)
-      await this.idle()
+      await this.idle(this.#lastAddTried)
       try {
         const queries = batch.map(({ query }) => query)
         const answers = await this.#onStore(({ leaders }) =>

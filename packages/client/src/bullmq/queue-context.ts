@@ -29,6 +29,11 @@ export class QueueContext {
   readonly qualifiedName: string
   /** Set by `Connection` when it starts to close. */
   closing: Promise<void> | undefined
+  /**
+   * Set from a claim that has found no job until the next one, or until a wait reports a job.
+   * `isConfirmed`: the leader has just answered a wait without one.
+   */
+  empty: { readonly dueAt: number | undefined; isConfirmed: boolean } | undefined
   #id: string | undefined
   #lastProblem: string | undefined
 

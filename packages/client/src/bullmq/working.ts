@@ -12,8 +12,9 @@ import type { IQueueBackend, KeepJobs, MinimalJob } from 'bullmq'
 import { KafkaError } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
 import { warnOfUnconfirmed } from '../queue/common/unconfirmed.ts'
+import { hasCode } from '../queue/errors/errors.ts'
 import type { Connection } from './connection.ts'
-import { asOutage } from './errors.ts'
+import { asOutage, resultTooLarge } from './errors.ts'
 import { encoded, failureOf, nextJobOf, positive } from './job-json.ts'
 import type { QueueContext } from './queue-context.ts'
 import type { Result } from './session.ts'
@@ -86,6 +87,8 @@ export class Working {
 
   #next({ claimed }: Result<'claim'>): unknown[] {
     if (claimed?.job !== undefined) this.#held.add(claimed.job.id)
+    const isEmpty = claimed !== undefined && (claimed.job ?? claimed.limitedMs) === undefined
+    this.#queue.empty = isEmpty ? { dueAt: claimed.dueAt, isConfirmed: false } : undefined
     return nextJobOf(claimed)
   }
 
@@ -94,6 +97,12 @@ export class Working {
       const claimer = this.#claimer(token, name)
       // A rate limit makes the worker wait quietly.
       if (claimer === undefined) return nextJobOf({ limitedMs: 1_000 })
+      // BullMQ claims after each wait. The leader stores every command, even one that finds no job.
+      const { empty } = this.#queue
+      if (empty?.isConfirmed && (empty.dueAt === undefined || this.#queue.now() < empty.dueAt)) {
+        empty.isConfirmed = false
+        return nextJobOf({ dueAt: empty.dueAt })
+      }
       this.#claiming += 1
       try {
         return this.#next(await this.#queue.run({ do: 'claim', now: this.#queue.now(), claimer }))
@@ -131,9 +140,14 @@ export class Working {
     token: string,
     fetchNext: boolean,
   ): Finished {
-    const result = encoded(JSON.stringify(value) ?? 'null')
+    const json = JSON.stringify(value) ?? 'null'
+    const result = encoded(json)
     const kept = keepOf(keep ?? this.#queue.given.options.removeOnComplete)
-    return await this.#finish(job, token, fetchNext, result, undefined, kept)
+    try {
+      return await this.#finish(job, token, fetchNext, result, undefined, kept)
+    } catch (error) {
+      throw hasCode(error, 'MESSAGE_TOO_LARGE') ? resultTooLarge(json, error) : error
+    }
   }
 
   async moveToFailed(
@@ -233,6 +247,11 @@ export class Working {
     const { maxStalledCount: maxStalls = 1, stalledInterval: intervalMs = 30_000 } =
       this.#queue.given.options
     return this.#queue.looping(async () => {
+      // Only an active job can stall, and a query writes nothing.
+      if (this.#held.size === 0) {
+        const { counts } = await this.#queue.link.query({ get: 'overview' })
+        if (counts.active === 0) return []
+      }
       const stalled: string[] = []
       let cursor: string | undefined
       do {

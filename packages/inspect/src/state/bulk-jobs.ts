@@ -2,7 +2,7 @@
 // A count returns a snapshot, and a change or an export takes it, so that neither reaches a job
 // that has arrived since. Each of them can stop after any step, and go on from its cursor.
 
-import { type Buffer, isUtf8 } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import type { JobState, Queue } from '@klamm/client'
 import {
   type ChangeStep,
@@ -135,9 +135,10 @@ export async function* exportJobs(
   do {
     const listing = { ...filter, order: 'oldest', limit: exportedPerStep, cursor } as const
     const page = await queue[selector]().list(listing)
-    yield page.jobs.map(({ ref: _, data, result, ...job }) => {
+    yield page.jobs.map(({ ref: _, data, result, bullmqOptions, ...job }) => {
+      const options = bullmqOptions ? fieldOf('bullmqOptions', Buffer.from(bullmqOptions)) : ''
       const rest = JSON.stringify(job).slice(0, -1)
-      return `${rest}${fieldOf('data', data)}${fieldOf('result', result)}}\n`
+      return `${rest}${options}${fieldOf('data', data)}${fieldOf('result', result)}}\n`
     })
     cursor = page.cursor
   } while (cursor !== undefined)

@@ -5,7 +5,7 @@ import { Buffer } from 'node:buffer'
 import { assert, type Random } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { type ErrorName, isControlBatch, KafkaError, patchBatchStart } from '@klamm/protocol'
-import type { JobRefusal } from '@klamm/protocol/jobs'
+import { type JobRefusal, mayNotBeCommitted } from '@klamm/protocol/jobs'
 import type { Pacer } from '../../background/pacer.ts'
 import { clockToleranceMs } from '../../cron/core/cron-ticks.ts'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
@@ -316,7 +316,7 @@ export class StoreLeader {
       isSettled = true
       timer?.cancel()
       if (error === 'NONE' || (isRead && error === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND')) resolve()
-      else reject(new KafkaError(error, 'the change of the job store may not be committed'))
+      else reject(new KafkaError(error, mayNotBeCommitted))
     }
     if (!this.isLeading) return Promise.reject(notLeading())
     const cancel = this.partition.whenCommitted(this.partition.log.logEndOffset, settle)

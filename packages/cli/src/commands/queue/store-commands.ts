@@ -81,7 +81,7 @@ function jobs(): Command {
           order,
           limit,
         })
-        const jobs = page.jobs.map(({ ref: _, ...job }) => job)
+        const jobs = page.jobs.map(({ ref: _, bullmqOptions: _options, ...job }) => job)
         const hasCompleted = jobs.some(job => job.state === 'completed')
         printJobPage(globals, { ...page, jobs }, stack, hasCompleted && (await isBullmq(queue)))
       }),

@@ -36,7 +36,10 @@ export interface Listing extends Criteria {
 
 export interface SelectedPage<Data, Result> {
   /** Unlike its id, a `ref` names one job. Missing below `klamm.version` 5. */
-  readonly jobs: readonly (JobInfo<Data, Result> & { readonly ref?: string | undefined })[]
+  readonly jobs: readonly (JobInfo<Data, Result> & {
+    readonly ref?: string | undefined
+    readonly bullmqOptions?: string
+  })[]
   readonly cursor: string | undefined
 }
 

@@ -67,7 +67,8 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
       const { partition = 't', number } = job
       const ref =
         context.level.has('filters') && number !== undefined ? refOf(partition, number) : undefined
-      return { ...format.info(job), ref }
+      const { bullmqOptions } = job
+      return { ...format.info(job), ref, ...(bullmqOptions && { bullmqOptions }) }
     })
     return { jobs, cursor: page.cursor }
   }

@@ -10,6 +10,7 @@ import {
   type JobOperations,
   type JobRefusal,
   jobLimits,
+  mayNotBeCommitted,
 } from '@klamm/protocol/jobs'
 import { isHandedOver, KafkaError } from '../../errors.ts'
 import { pause } from '../../network/retry.ts'
@@ -42,6 +43,8 @@ export function countThatFits<T>(items: readonly T[], lengthOf: (item: T) => num
 /** Receives the results of operations, which it tells apart by their index. */
 export interface Outcomes {
   settle(index: number, result: unknown, error: unknown): void
+  /** Set for adds that other operations may overtake while the store is full. Called then. */
+  readonly onFull?: (() => void) | undefined
 }
 
 interface Waiting {
@@ -171,7 +174,7 @@ export class Operations {
     const flush = async (): Promise<void> => {
       if (last !== undefined) await last
       this.#isClosed = true
-      await Promise.all([...this.#sessions.values()].map(session => session.sending))
+      await Promise.all([...this.#sessions.values()].map(session => session.flushed()))
     }
     const { clock } = this.#leaders.core.env
     // Each operation that is cut off rejects for its own caller.
@@ -186,6 +189,11 @@ function countAlike(operations: readonly Waiting[]): number {
   const first = operations[0]?.op
   const other = first === 'flow' ? 1 : operations.findIndex(({ op }) => op !== first)
   return other === -1 ? operations.length : other
+}
+
+function isRefusedAsFull(error: unknown): boolean {
+  const { message } = error as Error
+  return hasCode(error, 'KAFKA_STORAGE_ERROR') && !message.includes(mayNotBeCommitted)
 }
 
 class AlterSession {
@@ -204,6 +212,8 @@ class AlterSession {
   #apart = 0
   /** Whether the broker has refused every attempt of the last request as a whole. */
   #wasRefused = false
+  /** Sends the adds that wait for space, in their order. */
+  #waitingForSpace: AlterSession | undefined
 
   constructor(owner: Pick<Operations, 'pendingLength'>, leaders: Leaders, partition: number) {
     this.#owner = owner
@@ -213,9 +223,36 @@ class AlterSession {
   }
 
   add(operation: Waiting): void {
+    if (operation.outcomes.onFull && this.#waitingForSpace?.sending) {
+      this.#waitForSpace(operation)
+      return
+    }
     this.#owner.pendingLength += operation.length + entryLength
     this.#waiting.push(operation)
     this.sending ??= this.#sendAll()
+  }
+
+  async flushed(): Promise<void> {
+    await this.sending
+    await this.#waitingForSpace?.sending
+  }
+
+  #waitForSpace({ outcomes, ...operation }: Waiting): void {
+    this.#waitingForSpace ??= new AlterSession(this.#owner, this.#leaders, this.#partition)
+    const settle = outcomes.settle.bind(outcomes)
+    this.#waitingForSpace.add({ ...operation, outcomes: { settle } })
+    outcomes.onFull?.()
+  }
+
+  /** The operations behind the adds may be those that free space. */
+  #setAddsAside(): void {
+    for (const operation of this.#waiting.splice(this.#next)) {
+      if (operation.outcomes.onFull === undefined) this.#waiting.push(operation)
+      else {
+        this.#owner.pendingLength -= operation.length + entryLength
+        this.#waitForSpace(operation)
+      }
+    }
   }
 
   async #sendAll(): Promise<void> {
@@ -225,7 +262,9 @@ class AlterSession {
       await new Promise<void>(resolve => clock.setTimer(0, resolve))
       const batch = this.#batch()
       try {
-        this.#settle(batch, await this.#send(batch))
+        const results = await this.#send(batch)
+        if (results === 'full') this.#setAddsAside()
+        else this.#settle(batch, results)
       } catch (error) {
         // One operation that may not be done must not fail the others.
         if (this.#wasRefused && countAlike(batch) < batch.length) this.#apart = batch.length
@@ -245,7 +284,7 @@ class AlterSession {
     return batch.slice(0, this.#apart > 0 ? Math.min(count, countAlike(batch)) : count)
   }
 
-  async #send(batch: readonly Waiting[]): Promise<AlterJobsResult> {
+  async #send(batch: readonly Waiting[]): Promise<AlterJobsResult | 'full'> {
     const { env, options, scope } = this.#leaders.core
     assert(batch.length > 0, 'a request has an operation')
     const body = bodyOf(this.#id, ++this.#sequence, batch)
@@ -256,6 +295,9 @@ class AlterSession {
       try {
         return await this.#leaders.send(AlterJobs, this.#partition, () => body)
       } catch (cause) {
+        // If an earlier attempt may have been applied, only this very request may be repeated.
+        const isFull = isRefused && isRefusedAsFull(cause)
+        if (isFull && batch.some(({ outcomes }) => outcomes.onFull)) return 'full'
         isRefused &&= isDenied(cause) || hasCode(cause, ...missingQueue)
         this.#wasRefused = isRefused
         const elapsedMs = env.clock.monotonicMs() - startMs

@@ -43,7 +43,9 @@ export function describeAsBullmq(
 ): DescribedJob {
   const { parent: own, options = '{}', children } = storedFieldsOf(job) ?? {}
   const parent = described.parent ?? (own && { topic: own.topic, partition: 0, id: own.id })
-  if (!parts.includes('dependencies')) return { ...described, parent }
+  if (!parts.includes('dependencies')) {
+    return { ...described, parent, bullmqOptions: parts.includes('data') ? options : undefined }
+  }
   const dependencies = children ? childrenAsDependencies(store, job) : described.dependencies
   return { ...described, parent, bullmqOptions: options, dependencies }
 }
