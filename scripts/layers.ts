@@ -218,6 +218,7 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/msk/src/{start-msk,home/*,run/port-blocks,server/*}.ts'],
     why: 'the MSK server, its files and its ports',
   },
+  { files: ['packages/library/src/bullmq-register/*'], why: 'finding and loading BullMQ' },
   { files: ['packages/cluster/src/clients/process-socket.ts'], why: 'KafkaJS needs Node streams' },
   {
     files: ['packages/client/src/bullmq/{backend,connection,queue-context,version}.ts'],

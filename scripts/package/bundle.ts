@@ -9,7 +9,7 @@ import { type OutputChunk, type Plugin, rolldown } from 'rolldown'
 import { withPlainMembers } from '../plain-members.ts'
 import { repositoryRoot } from '../repository.ts'
 import { bundleBrowserEntry } from './browser-entry.ts'
-import type { Package } from './entries.ts'
+import { type Package, preload } from './entries.ts'
 import { lazyGroups, withLazyLibraries, yamlModules } from './lazy-libraries.ts'
 import { libraryPatches } from './library-patches.ts'
 import { commandGuard, libraryGuard } from './node-guard.ts'
@@ -81,6 +81,7 @@ export async function bundle(built: Package, directory: string): Promise<OutputC
   write('check-node.js', libraryGuard + pastTsx + tracedFiles(built))
   // The command can be resolved as `klamm/klamm.js`, and exports nothing.
   if ('klamm' in built.programs) write('klamm.d.ts', 'export {}\n')
+  if (preload.name in built.modules) write(`${preload.name}.d.ts`, 'export {}\n')
   for (const name of Object.keys(built.programs)) {
     const start = `require('./compiled-code.js').start(require.resolve('./${name}-body.js'))`
     write(`${name}.js`, `#!/usr/bin/env node\n${name === 'klamm' ? commandGuard : ''}${start}\n`)
@@ -117,7 +118,9 @@ async function generate(built: Package): Promise<OutputChunk[]> {
     // The sources are ES modules, which run in strict mode.
     strict: true,
     intro: ({ isEntry, name, modules }) =>
-      (isEntry && name in built.entries ? 'require("./check-node.js");' : '') +
+      (isEntry && (name in built.entries || name === preload.name)
+        ? 'require("./check-node.js");'
+        : '') +
       (Object.values(modules).some(({ code }) => code?.includes('Uint8Array')) ? bytesOfNode : ''),
     // A script run from the code cache, or under Jest, cannot load libraries with `import()`.
     dynamicImportInCjs: false,

@@ -35,6 +35,9 @@ const codecs = ['@bokuweb/zstd-wasm', '@node-rs/crc32', 'lz4-napi', 'snappy']
 
 const jobThread = { 'job-thread': 'packages/client/src/queue/working/threads/job-thread.ts' }
 
+/** It exports nothing, and acts when it is loaded, so it is no entry point like the others. */
+export const preload = { subpath: './bullmq/register', name: 'bullmq-register' } as const
+
 export const klamm: Package = {
   name: 'klamm',
   description: manifestIn('.').description,
@@ -47,6 +50,7 @@ export const klamm: Package = {
   },
   modules: {
     client: 'packages/client/src/index.ts',
+    [preload.name]: 'packages/library/src/bullmq-register/index.ts',
     'bench-thread': 'packages/cli/src/bench/bench-thread.ts',
     'read-thread-main': 'packages/broker/src/storage/engine/read-thread-main.ts',
     'disk-thread-main': 'packages/broker/src/storage/engine/disk-thread-main.ts',
@@ -79,7 +83,9 @@ export function manifestIn(path: string): Manifest {
 /** `.` becomes `index`, and `./kafkajs` becomes `kafkajs`. `./internal…` is left out. */
 export function entriesOf(path: string): Inputs {
   const all = Object.entries(manifestIn(path).exports ?? {})
-  const entries = all.filter(([subpath]) => !subpath.startsWith('./internal'))
+  const entries = all.filter(
+    ([subpath]) => !subpath.startsWith('./internal') && subpath !== preload.subpath,
+  )
   return Object.fromEntries(
     entries.map(([subpath, file]) => [subpath.slice(2) || 'index', join(path, file)]),
   )

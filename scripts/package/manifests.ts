@@ -2,7 +2,7 @@
 
 import { globSync } from 'node:fs'
 import { repositoryRoot } from '../repository.ts'
-import { manifestIn, type Package } from './entries.ts'
+import { manifestIn, type Package, preload } from './entries.ts'
 import { supportedNodes } from './node-guard.ts'
 
 /**
@@ -28,7 +28,7 @@ export function manifestOf(built: Package): object {
     ...common(
       name,
       description,
-      Object.keys(entries),
+      [...Object.keys(entries), ...(hasCommand ? [preload.name] : [])],
       hasCommand ? ['klamm.js', controlApiFile] : [],
     ),
     ...(hasCommand ? { bin: { klamm: 'klamm.js' }, imports: { '#client': './client.js' } } : {}),
@@ -57,7 +57,7 @@ function common(
 ): object {
   const { version, license } = manifestIn('.')
   const subpaths = entries.map(entry => [
-    entry === 'index' ? '.' : `./${entry}`,
+    { index: '.', [preload.name]: preload.subpath }[entry] ?? `./${entry}`,
     {
       ...(entry === 'browser' && {
         import: { types: './browser.d.mts', default: './browser.mjs' },

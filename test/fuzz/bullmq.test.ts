@@ -74,7 +74,12 @@ function commandsOf(random: Random, now: number): Partial<Bodies<BullmqCommands>
   const keep = () => ({ count: maybe(random.below(3)), age: maybe(0), limit: maybe(1) })
   const scheduler = { id: 's', name: '', data, options: '{}', every: maybe(100), offset: maybe(1) }
   return {
-    add: () => ({ job: { ...job(), id: maybe(id()) }, past: maybe(past) }),
+    add: () => ({
+      job: { ...job(), id: maybe(id()) },
+      past: maybe({ ...past, completed: maybe({ on: now, result: data }) }),
+    }),
+    importQueue: () => ({ keepMs: 1, lastId: random.below(50), limiter: maybe([1, 1] as const) }),
+    importKey: () => ({ id: 'k', jobId: id(), ttl: 50 }),
     flow: () => ({ nodes: [{ ...node(), job: job() }, node(), node(), node()] }),
     claim: () => ({ now, claimer: claimer() }),
     finish: () => {

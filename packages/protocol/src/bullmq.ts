@@ -102,6 +102,10 @@ export interface BullmqPast {
   readonly failure?: BullmqFailure | undefined
   readonly processedOn?: number | undefined
   readonly failedOn?: number | undefined
+  /** Brokers before 0.8.0 refuse these three. */
+  readonly completed?: { readonly on: number; readonly result: Base64 } | undefined
+  readonly processedBy?: string | undefined
+  readonly deduplicationId?: string | undefined
   /** For a delayed job. */
   readonly dueAt?: number | undefined
   readonly stalls?: number | undefined
@@ -276,6 +280,20 @@ export interface BullmqCommands {
     { readonly now: number; readonly id: string; readonly after: string; readonly next: Iteration },
     string | null,
   ]
+  /**
+   * Continues the other system's numbers, and its rate limit's window. False if the queue has had
+   * jobs before its first import. This one and the next need brokers of 0.8.0.
+   */
+  importQueue: [
+    {
+      readonly keepMs: number
+      readonly lastId: number
+      readonly limiter?: readonly [count: number, leftMs: number] | undefined
+    },
+    boolean,
+  ]
+  /** Stores a deduplication key that expires, and can outlast its job, unless it is in use. */
+  importKey: [{ readonly id: string; readonly jobId: string; readonly ttl: number }, null]
   /** Stores a scheduler without its job. False for a repeat, or if its id is in use. */
   importScheduler: [
     Pick<BullmqPast, 'token' | 'keepMs'> & { readonly scheduler: StoredScheduler },

@@ -54,7 +54,7 @@ export class Application {
     }
     const { exports } = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'))
     const entries = Object.keys(exports).map(subpath => join('klamm', subpath))
-    this.entries = entries.filter(entry => !entry.includes('.'))
+    this.entries = entries.filter(entry => !entry.includes('.') && !entry.endsWith('register'))
   }
 
   /** Each file is a project, so its declarations can name only what its own imports export. */

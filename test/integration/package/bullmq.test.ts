@@ -1,6 +1,14 @@
 // Tests `klamm/bullmq` of the tarball with an installed BullMQ, and without a Redis client.
 
-import { cpSync, existsSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { buildTimeoutMs, installedApplication, installedCommand, tool } from './installed.ts'
@@ -34,6 +42,71 @@ test.each([
     expect(outcome).toEqual({ status: 0, stdout: '6 35 true\n', stderr: '' })
   },
 )
+
+/** The package `plugin` has BullMQ 6.2 of its own, and `old` has BullMQ 5. */
+async function applicationWithCopies(): Promise<string> {
+  const directory = await applicationWith('6.9.0')
+  for (const [name, version] of Object.entries({ plugin: '6.2.0', old: '5.58.0' })) {
+    const modules = join(directory, 'node_modules', name, 'node_modules')
+    mkdirSync(modules, { recursive: true })
+    symlinkSync(await tool('bullmq', version), join(modules, 'bullmq'))
+    writeFileSync(join(modules, '..', 'index.js'), "module.exports = require('bullmq')")
+  }
+  return directory
+}
+
+const preload = 'klamm/bullmq/register'
+const variables = ['LOG_LEVEL=silent', 'DEFAULTS=0.7', 'DATA_DIRECTORY=data'].map(
+  each => `KLAMM_BROKER_${each}`,
+)
+
+test.each([
+  [oldestNode, `--import ${preload} main.mjs`],
+  [oldestNode, `--require ${preload} preloaded-service.cjs own-broker`],
+  [process.versions.node, `--import ${preload} preloaded-service.cjs`],
+  [process.versions.node, 'first-line.mjs own-broker'],
+])('Node %s with %s covers all copies and sandboxes, and leaves signals', async (node, args) => {
+  const directory = await applicationWithCopies()
+  const main = "import { Queue } from 'bullmq'\nimport './preloaded-service.cjs'"
+  writeFileSync(join(directory, 'main.mjs'), main)
+  writeFileSync(join(directory, 'first-line.mjs'), `import '${preload}'\n${main}`)
+  const outcome = await run(directory, 'env', ...variables, await nodeOf(node), ...args.split(' '))
+  expect(outcome).toEqual({
+    status: 0,
+    stdout: 'second copy\nprocess\nthread\n3 0\n',
+    stderr: expect.stringMatching(/^.* BullMQ 5\.58\.0 in \S+ keeps using Redis.*\n\(Use .*\n$/),
+  })
+  expect(existsSync(join(directory, 'data'))).toBe(!args.includes('own-broker'))
+})
+
+test('if the preload cannot start a broker, calls and workers report why', async () => {
+  const program = `
+    const { Queue, Worker } = require('bullmq')
+    const options = { connection: { path: 'no-redis.sock' }, runRetryDelay: 100 }
+    const queue = new Queue('a', options)
+    const worker = new Worker('a', async () => {}, options)
+    const failed = new Promise(resolve => worker.on('error', resolve))
+    Promise.all([failed, queue.add('a', {}).catch(error => error)]).then(async errors => {
+      await Promise.all([worker.close(), queue.close()])
+      console.log(errors.map(({ message }) => message.includes('KLAMM_BROKER_DATA')).join())
+    })`
+  const args = ['NODE_ENV=production', process.execPath, '-r', preload, '-e', program]
+  const outcome = await run(await applicationWith('6.9.0'), 'env', ...args)
+  expect(outcome).toEqual({ status: 0, stdout: 'true,true\n', stderr: '' })
+})
+
+test('without the preload, a second copy that still uses Redis is named', async () => {
+  const program = `
+    const { FlowProducer, setDefaultBackendFactory } = require('bullmq')
+    require('plugin')
+    require('klamm').defaultClient().then(client => {
+      setDefaultBackendFactory(require('klamm/bullmq').klammBackend(client))
+      return new FlowProducer({ connection: { path: 'no-redis.sock' } }).close()
+    })`
+  const args = [...variables, process.execPath, '-e', program]
+  const { stderr } = await run(await applicationWithCopies(), 'env', ...args)
+  expect(stderr).toMatch(/another copy of BullMQ go to Redis: \S+6\.2\.0/)
+})
 
 test('BullMQ 5 gets one error, which names both versions', async () => {
   const directory = await applicationWith('5.58.0')

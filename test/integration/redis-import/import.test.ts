@@ -2,7 +2,9 @@
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { seededRandom } from '@klamm/base'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
+import { seededTest } from '@klamm/base/testing'
 import type { Cluster } from '@klamm/cluster'
 import { type BackendFactory, createRedisBackend, FlowProducer, Queue, Worker } from 'bullmq'
 import { Redis } from 'ioredis'
@@ -12,6 +14,7 @@ import { authority, signed } from '../certificates.ts'
 import { freePorts } from '../free-ports.ts'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
+import { Application } from './generated-queues.ts'
 import { redisProgram, startRedis } from './redis.ts'
 
 const password = 'p@ss/word'
@@ -135,6 +138,69 @@ test('jobs keep their ids, order, due times and past, and Redis stays as it is',
   expect(await target.getMeta()).toMatchObject({ concurrency: 4, max: 100, paused: false })
   expect((await target.add('again', {}, { deduplication: { id: 'once' } })).id).toBe('1209')
   expect(Number((await target.add('new', {})).id)).toBeGreaterThan(1_209)
+})
+
+seededTest('an import equals a pause and a resume on Redis', 3, async (random, seed) => {
+  const { copy, prefix } = setUp()
+  await using old = new Application(redis, prefix, createRedisBackend as BackendFactory)
+  await old.declare()
+  for (let i = random.below(150); i > 0; i--) await old.step(random)
+  for (const queue of old.queues) await queue.pause()
+  expect(await copy('--all')).toMatchObject({ code: 0, err: '' })
+  for (const queue of old.queues) await queue.resume()
+  await using now = new Application(redis, prefix, onKlamm)
+  expect(await now.describe(true)).toEqual(await old.describe(true))
+  const goOn = async (application: Application): Promise<unknown[]> => {
+    const [next, seen] = [seededRandom(`after ${seed}`), await application.declare()]
+    for (let i = 0; i < 60; i++) seen.push(await application.step(next))
+    for (let i = 0; i < 60; i++) seen.push(await application.work(i % 2, next))
+    return [...seen, await application.describe(false)]
+  }
+  expect(await goOn(now)).toEqual(await goOn(old))
+})
+
+test('--all refuses a queue that the application has used, and otherwise new ids are named', async () => {
+  const { old, now, copy } = setUp()
+  await Promise.all([old.queue('mail').pause(), old.queue('mail').add('old', {})])
+  await now.queue('mail').add('new', {})
+  const err = expect.stringContaining('import before the application starts')
+  expect(await copy('--all')).toMatchObject({ code: 1, err })
+  expect((await copy()).err).toContain('job 1 of the queue mail now has the id 2')
+})
+
+test("a rate limit's window goes on, and an export has BullMQ's options", async () => {
+  const { old, now, copy, prefix } = setUp()
+  const source = old.queue('mail')
+  const options = { attempts: 4, backoff: { type: 'exponential', delay: 7 } }
+  await Promise.all([source.pause(), source.add('a', {}, options), source.rateLimit(hour)])
+  await copy()
+  expect(await now.queue('mail').getRateLimitTtl(1)).toBeGreaterThan(hour / 2)
+  const flags = ['-b', `${cluster.bootstrapServers}`, '--state', 'waiting']
+  const { out } = await klamm('queue', 'export', `${prefix}:mail`, ...flags)
+  expect(JSON.parse(out)).toMatchObject({ id: '1', bullmqOptions: options })
+})
+
+test('other prefixes and databases are named, and --all copies every prefix', async () => {
+  const connection = redis.duplicate({ db: 3 })
+  onTestFinished(() => connection.flushdb().then(() => connection.disconnect()))
+  await redis.xadd('bull:other:events', '*', 'event', 'paused')
+  await redis.hset('bull:other:meta', 'paused', 1)
+  onTestFinished(async () => void (await redis.del('bull:other:events', 'bull:other:meta')))
+  await connection.set('user:1:meta', 'no queue')
+  for (const prefix of ['bull', '{shop}:eu']) {
+    const queue = closing(new Queue('orders', { connection, prefix }))
+    await Promise.all([queue.pause(), queue.add('a', {})])
+  }
+  const from = ['--from', urlOf().replace(/2$/, '3')]
+  expect((await runImport(...from)).err.trim().split('\n')).toEqual([
+    expect.stringContaining('database 2 has BullMQ queues too'),
+    expect.stringContaining('not imported, with the prefix {shop}:eu: orders;'),
+  ])
+  const rows = [
+    { queue: 'orders', skipped: 1 },
+    { queue: '{shop}:eu:orders', jobs: 1 },
+  ]
+  expect(await runImport(...from, '--all')).toMatchObject({ code: 0, rows })
 })
 
 test('a repeat copies only new jobs, even after the copies have run', async () => {

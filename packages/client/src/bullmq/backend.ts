@@ -28,10 +28,11 @@ export class KlammBackend extends EventEmitter implements IQueueBackend {
   readonly #changing: Changing
 
   static {
-    forward(KlammBackend, Connection, backend => backend.#connection)
-    forward(KlammBackend, Reading, backend => backend.#reading)
-    forward(KlammBackend, Working, backend => backend.#working)
-    forward(KlammBackend, Changing, backend => backend.#changing)
+    const queueOf = (backend: KlammBackend): QueueContext => backend.#queue
+    forward(KlammBackend, Connection, backend => backend.#connection, queueOf)
+    forward(KlammBackend, Reading, backend => backend.#reading, queueOf)
+    forward(KlammBackend, Working, backend => backend.#working, queueOf)
+    forward(KlammBackend, Changing, backend => backend.#changing, queueOf)
   }
 
   constructor(given: BackendOptions) {
@@ -75,12 +76,34 @@ function forward<Part extends object>(
   backend: { readonly prototype: KlammBackend },
   part: { readonly prototype: Part },
   partOf: (backend: KlammBackend) => Part,
+  queueOf: (backend: KlammBackend) => QueueContext,
 ): void {
   for (const [name, method] of Object.entries(Object.getOwnPropertyDescriptors(part.prototype))) {
     if (name === 'constructor') continue
     function value(this: KlammBackend, ...given: unknown[]): unknown {
-      return Reflect.apply(method.value, partOf(this), given)
+      const queue = queueOf(this)
+      const call = (): unknown => Reflect.apply(method.value, partOf(this), given)
+      return queue.session.hasCluster ? call() : callEarly(queue, name, call)
     }
     Object.defineProperty(backend.prototype, name, { ...method, value })
+  }
+}
+
+/** BullMQ's constructors are synchronous, so calls arrive while the broker is still starting. */
+function callEarly(queue: QueueContext, name: string, call: () => unknown): unknown {
+  const { session } = queue
+  switch (name) {
+    case 'clientName':
+      return call()
+    case 'close':
+    case 'disconnect':
+    case 'disconnectBlocking':
+      // These follow the earlier calls, and also work without a cluster.
+      return session.withCluster(call).catch(call)
+    case 'moveToActive':
+    case 'moveStalledJobsToWait':
+      return queue.looping(() => session.withCluster(() => {})).then(call)
+    default:
+      return session.withCluster(call)
   }
 }

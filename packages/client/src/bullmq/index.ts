@@ -3,9 +3,7 @@
 import type { BackendFactory } from 'bullmq'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
-import { KlammBackend } from './backend.ts'
-import { Links } from './links.ts'
-import { Session } from './session.ts'
+import { factoryOn } from './factories.ts'
 import { checkVersion, installedVersion } from './version.ts'
 
 /**
@@ -19,12 +17,5 @@ export function klammBackend(kafka: Kafka): BackendFactory {
   }
   const version = installedVersion()
   if (version !== undefined) checkVersion(version)
-  const links = new Links(kafka)
-  const probe = kafka.origin().options.env?.probe
-  return (name, options, { withBlockingConnection } = {}) => {
-    const role = withBlockingConnection ? 'worker' : 'other'
-    const backend = new KlammBackend({ name, options, session: new Session(links), role })
-    probe?.watchBullmq({ backend, queue: name, options, isWorker: role === 'worker' })
-    return backend
-  }
+  return factoryOn(kafka)
 }

@@ -20,12 +20,50 @@ const firstWaitMs = 200
 const closeMs = 10_000
 
 export class Session {
-  readonly links: Links
+  /** A function until it has found the cluster. */
+  #links: Links | (() => Promise<Links>)
+  /** The calls that wait for that, in their order. */
+  readonly #waiting: { readonly run: () => void; readonly fail: (error: unknown) => void }[] = []
+  #onOpen: (() => void) | undefined
   readonly #used = new Map<string, Link>()
   readonly #closed = new AbortController()
 
-  constructor(links: Links) {
-    this.links = links
+  constructor(links: Links | (() => Promise<Links>)) {
+    this.#links = links
+  }
+
+  get hasCluster(): boolean {
+    return typeof this.#links !== 'function'
+  }
+
+  get links(): Links {
+    if (typeof this.#links === 'function') throw closedConnection()
+    return this.#links
+  }
+
+  /** Calls the one listener as soon as the session has its cluster. */
+  onCluster(listener: () => void): void {
+    if (this.hasCluster) listener()
+    else this.#onOpen = listener
+  }
+
+  /** Finds the cluster, and then makes the call. After a failure, the next call tries again. */
+  withCluster<T>(call: () => T | Promise<T>): Promise<T> {
+    const find = this.#links
+    if (typeof find !== 'function' || this.isClosed) return Promise.try(call)
+    const { promise, resolve, reject: fail } = Promise.withResolvers<T>()
+    if (this.#waiting.push({ run: () => resolve(Promise.try(call)), fail }) > 1) return promise
+    find().then(
+      links => {
+        this.#links = links
+        this.#onOpen?.()
+        for (const { run } of this.#waiting.splice(0)) run()
+      },
+      (error: unknown) => {
+        for (const each of this.#waiting.splice(0)) each.fail(error)
+      },
+    )
+    return promise
   }
 
   get isClosed(): boolean {

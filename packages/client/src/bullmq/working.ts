@@ -44,11 +44,15 @@ export class Working {
   constructor(queue: QueueContext, connection: Connection) {
     this.#queue = queue
     this.#connection = connection
-    const { given, events } = queue
-    const { owner } = given.session.links
-    if (given.role !== 'worker' || owner === undefined || owner.isClosed) return
+    if (queue.given.role === 'worker') queue.session.onCluster(() => this.#closeWithOwner())
+  }
+
+  #closeWithOwner(): void {
+    const { session, events } = this.#queue
+    const { owner } = session.links
+    if (owner === undefined || owner.isClosed) return
     const closed = new AbortController()
-    const destroy = (): Promise<void> => connection.close(true)
+    const destroy = (): Promise<void> => this.#connection.close(true)
     events.once('close', () => closed.abort())
     owner.adopt({
       isConsumer: true,

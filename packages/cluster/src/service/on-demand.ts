@@ -21,6 +21,9 @@ async function start(isUnused: boolean): Promise<ServiceBroker> {
   const parent = parentChannelName()
   if (parent !== undefined)
     return await (await import('./threads/parent-broker.ts')).parentBroker(parent)
+  const relay = process.env.KLAMM_PARENT_RELAY
+  if (relay)
+    return await (await import('./threads/parent-broker.ts')).brokerBehind(JSON.parse(relay))
   const servers = process.env.KLAMM_TEST_BROKERS
   if (servers) return await (await import('./tested-broker.ts')).testedBroker(servers)
   const { readEnvironment } = await import('@klamm/node/settings/broker-environment')

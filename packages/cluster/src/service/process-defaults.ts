@@ -104,7 +104,7 @@ function publish(defaults: ProcessDefaults): void {
   else if (processDefaults() === defaults) Reflect.deleteProperty(globalThis, key)
 }
 
-async function clusterForThreads(): Promise<OfferedCluster> {
+export async function clusterForThreads(): Promise<OfferedCluster> {
   const tested = newestTestCluster()
   if (tested !== undefined) return { client: tested(), id: -1, clusterId: tested.clusterId }
   const { brokers, unused } = processDefaults()

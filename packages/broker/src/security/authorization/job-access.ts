@@ -106,6 +106,10 @@ function mayCommand(access: Access, topic: string, group: string, command: Bullm
       // The other fields are the queue's limits, which can stop it as a pause does.
       if (command.fields.some(([name]) => !producerFields.includes(name))) break
       return mayAddJobs(access, topic)
+    case 'importQueue':
+      if (command.limiter !== undefined) break
+      return mayAddJobs(access, topic)
+    case 'importKey':
     case 'setScheduler':
     case 'importScheduler':
     case 'removeScheduler':

@@ -273,8 +273,15 @@ function importFromRedis(): Command {
         'in the variable REDISCLI_AUTH',
     )
     .option('--prefix <prefix>', "BullMQ's prefix of the queues", 'bull')
-    .action(async (names: string[], options: { from: string; prefix: string }, command) => {
-      const { importQueues } = await import('./import/import-queues.ts')
-      await importQueues(command, { ...options, names })
-    })
+    .option(
+      '--all',
+      'also copy completed jobs and, without --prefix, every prefix; fail if an id would change',
+    )
+    .action(
+      async (names: string[], options: { from: string; prefix: string; all?: true }, command) => {
+        const { importQueues } = await import('./import/import-queues.ts')
+        const hasPrefix = command.getOptionValueSource('prefix') !== 'default'
+        await importQueues(command, { ...options, names, hasPrefix })
+      },
+    )
 }

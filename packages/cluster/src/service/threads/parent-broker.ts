@@ -1,4 +1,5 @@
-// The default broker of a worker thread: its parent's cluster, through the parent's relay.
+// The default broker of a worker thread, or of the process of a sandboxed BullMQ processor: its
+// parent's cluster, through the parent's relay.
 
 import { BroadcastChannel } from 'node:worker_threads'
 import { ConfigError, Deadline, type Network, NetworkError, untilAborted } from '@klamm/base/env'
@@ -14,13 +15,21 @@ const responseTimeoutMs = 30_000
 
 /** Rejects with ConfigError. */
 export async function parentBroker(channelName: string): Promise<ServiceBroker> {
-  const { brokers, id, clusterId } = await contactOf(channelName).catch((cause: Error) => {
+  const contact = await contactOf(channelName).catch((cause: Error) => {
     throw new ConfigError(`this thread cannot use a queue: ${cause.message}`, { cause })
   })
+  // Each time, because the parent may have started another broker.
+  return await brokerBehind(contact, signal => contactOf(channelName, signal))
+}
+
+export async function brokerBehind(
+  contact: RelayContact,
+  latest: (signal?: AbortSignal) => Promise<RelayContact> = async () => contact,
+): Promise<ServiceBroker> {
+  const { brokers, id, clusterId } = contact
   const sockets = new SocketNetwork()
   const connect: Network['connect'] = async (address, signal) => {
-    // Each time, because the parent may have started another broker.
-    const { path, token } = await contactOf(channelName, signal)
+    const { path, token } = await latest(signal)
     const stream = await sockets.connect({ kind: 'unix', path }, signal)
     stream.unref?.()
     try {

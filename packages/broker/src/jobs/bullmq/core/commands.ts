@@ -25,7 +25,7 @@ import { claimNext, extendLocks, limiterOf, promote, promoteDue, sweep } from '.
 import { readKey, writeKey } from './deduplication.ts'
 import { emit, emitFields, saveEvents, trimEvents } from './events.ts'
 import { fieldsOf, metaOf, pendingOf } from './fields.ts'
-import { importJob, importScheduler } from './importing.ts'
+import { importJob, importKey, importQueue, importScheduler } from './importing.ts'
 import { applyMessages } from './messages.ts'
 import { amend, asChild, putDelayed, putWaiting, stateOf, tellParent } from './moves.ts'
 import { obliterate } from './obliterate.ts'
@@ -190,6 +190,8 @@ const runners: { readonly [N in Name]: (store: Store, given: Given<N>) => Outcom
   },
   setScheduler: (store, given) => sizeRefusal(store, given.scheduler) ?? setScheduler(store, given),
   advanceScheduler,
+  importQueue,
+  importKey,
   importScheduler: (store, given) =>
     sizeRefusal(store, given.scheduler) ?? importScheduler(store, given),
   removeScheduler: (store, { id }) => removeScheduler(store, id),

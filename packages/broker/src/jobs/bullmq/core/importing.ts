@@ -6,13 +6,14 @@ import { setError } from '../../rules/endings.ts'
 import { findJob, hasToken, takeToken } from '../../state/ids.ts'
 import { extrasOf, type Job, writeDetail } from '../../state/job.ts'
 import { detailKey } from '../../state/keys.ts'
+import { writeResult } from '../../state/payloads.ts'
 import { listJob } from '../../state/states.ts'
 import type { Store } from '../../state/store.ts'
 import { digits } from '../../table/core/key-parts.ts'
 import { createJob, nextId } from './adding.ts'
 import { shortFormOf } from './attempts.ts'
 import { addChild } from './children.ts'
-import { deduplicate, readKey } from './deduplication.ts'
+import { deduplicate, readKey, writeKey } from './deduplication.ts'
 import { fieldsOf, metaOf } from './fields.ts'
 import { putBlocked, putDelayed, putWaiting } from './moves.ts'
 import { readScheduler } from './relations.ts'
@@ -36,7 +37,7 @@ export function importJob(
   const named = { ...given, id: isTaken ? nextId(store) : (given.id as string) }
   const meta = metaOf(store)
   if (isNumber) meta.lastId = Math.max(meta.lastId, Number(named.id))
-  const rule = past.failedOn === undefined ? given.deduplication : undefined
+  const rule = (past.failedOn ?? past.completed) === undefined ? given.deduplication : undefined
   // The rest of a flow needs this job, even if it is a duplicate.
   if (rule !== undefined && !(isInFlow && readKey(store, rule.id) !== undefined)) {
     if (deduplicate(store, named, rule) !== undefined) return null
@@ -53,6 +54,8 @@ function writePast(store: Store, job: Job, past: BullmqPast): void {
   const { rows, nowMs } = store
   const hasDetails = (progress ?? failure) !== undefined || undefined
   Object.assign(fieldsOf(job), { started, processedOn, stalls, deferredFailure, hasDetails })
+  fieldsOf(job).processedBy = past.processedBy
+  fieldsOf(job).deduplicationId ??= past.deduplicationId
   job.attemptsMade = past.attemptsMade
   if (progress !== undefined) writeDetail(rows, job, detailKey(job.number, 'progress'), progress)
   if (failure !== undefined) writeDetail(rows, job, detailKey(job.number, 'failure'), failure)
@@ -64,12 +67,17 @@ function writePast(store: Store, job: Job, past: BullmqPast): void {
 }
 
 function place(store: Store, job: Job, past: BullmqPast): void {
-  const { failure, failedOn, dueAt } = past
+  const { failure, failedOn, completed, dueAt } = past
   const fields = fieldsOf(job)
   if (failedOn !== undefined) {
     setError(store, job, shortFormOf(failure ?? {}))
     Object.assign(job, { state: 'dead', at: store.nowMs })
     fields.finishedOn = failedOn
+    listJob(store, job)
+  } else if (completed !== undefined) {
+    writeResult(store, job, completed.result)
+    Object.assign(job, { state: 'completed', at: store.nowMs })
+    fields.finishedOn = completed.on
     listJob(store, job)
   } else if (past.waitsForChildren) putBlocked(store, job)
   else if (dueAt === undefined) putWaiting(store, job, false)
@@ -88,4 +96,21 @@ export function importScheduler(
   }
   saveScheduler(store, undefined, scheduler)
   return true
+}
+
+export function importQueue(store: Store, given: BullmqCommands['importQueue'][0]): boolean {
+  const { keepMs, lastId, limiter } = given
+  const meta = metaOf(store)
+  if (meta.lastId === 0) takeToken(store, 'queue', keepMs)
+  meta.lastId = Math.max(meta.lastId, lastId)
+  meta.limiter ??= limiter && [limiter[0], store.nowMs + limiter[1]]
+  store.rows.charge(1)
+  return hasToken(store, 'queue')
+}
+
+export function importKey(store: Store, { id, jobId, ttl }: BullmqCommands['importKey'][0]): null {
+  if (takeToken(store, `key ${jobId} ${id}`, ttl) && readKey(store, id) === undefined) {
+    writeKey(store, id, { job: jobId, untilMs: store.nowMs + ttl })
+  }
+  return null
 }

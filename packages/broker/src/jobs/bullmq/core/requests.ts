@@ -102,6 +102,9 @@ const past = object<BullmqPast>({
   failure,
   processedOn: optional(time),
   failedOn: optional(time),
+  completed: optional(object<NonNullable<BullmqPast['completed']>>({ on: time, result: payload })),
+  processedBy: optional(label),
+  deduplicationId: optional(id),
   dueAt: optional(time),
   stalls: optional(count),
   deferredFailure: optional(text(limits.reasonLength)),
@@ -197,6 +200,12 @@ export const commandShape = tagged<BullmqCommand, 'do'>('do', {
   removeDeduplication: { id, jobId: optional(id) },
   setScheduler: { now: wholeTime, scheduler: object<BullmqScheduler>(schedulerFields), next },
   advanceScheduler: { now: wholeTime, id, after: id, next },
+  importQueue: {
+    keepMs: once.keepMs,
+    lastId: integer(0, 1e14),
+    limiter: optional(pair(count, once.keepMs)),
+  },
+  importKey: { id, jobId: id, ttl: once.keepMs },
   importScheduler: {
     ...once,
     scheduler: object<StoredScheduler>({

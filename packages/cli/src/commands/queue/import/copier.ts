@@ -45,6 +45,7 @@ export interface Tally {
 
 export interface CopyListener {
   progressed(count: number): void
+  renumbered(queue: SourceQueue, from: string, to: string): void
   refused(queue: SourceQueue, what: string, reason: string): void
 }
 
@@ -57,6 +58,9 @@ export class Copier implements AsyncDisposable {
   readonly #listener: CopyListener
   /** Whether a parent is in Klamm; false if it has completed or is gone. */
   readonly #parents = new Map<string, Promise<boolean>>()
+  #hasOldBrokers = false
+  /** Whether a worker may finish a child during the import. */
+  #hasWorkers = false
 
   constructor(kafka: Kafka, queues: readonly SourceQueue[], listener: CopyListener) {
     const none = { jobs: 0, schedulers: 0, renumbered: 0, skipped: 0, refused: 0 }
@@ -66,11 +70,41 @@ export class Copier implements AsyncDisposable {
     this.#listener = listener
   }
 
-  /** Creates the queue, and sets the limits that it does not have yet. */
-  async prepare({ qualifiedName }: SourceQueue, { limits }: Survey): Promise<void> {
-    const present = await this.#session.link(qualifiedName).query({ get: 'overview' })
+  /**
+   * Creates the queue, and sets its counters, and the limits that it does not have yet. Returns why
+   * the result may differ from the queue in Redis.
+   */
+  async prepare(queue: SourceQueue, { limits }: Survey): Promise<'used' | 'oldBroker' | undefined> {
+    const { qualifiedName } = queue
+    const link = this.#session.link(qualifiedName)
+    const present = await link.query({ get: 'overview' })
+    this.#hasWorkers ||= await link
+      .wait(() => ({ for: 'clients' }), 0, link.core.scope.signal)
+      .then(
+        clients => clients.some(({ concurrency }) => concurrency !== undefined),
+        () => true, // A user who may only add jobs cannot know.
+      )
     const fields = limits.filter(([name]) => !new Map(present.fields).has(name))
     if (fields.length > 0) await this.#session.run(qualifiedName, { do: 'setMeta', fields })
+    const command = { do: 'importQueue', keepMs, ...(await queue.counters()) } as const
+    const result = await this.#session.run(qualifiedName, command).catch(refusalOf)
+    if (!(result instanceof Refusal)) return result.value ? undefined : 'used'
+    this.#hasOldBrokers = true
+    return 'oldBroker'
+  }
+
+  /** Copies a key of Redis if it is a deduplication key that expires. Its job may be gone. */
+  async copyKey(key: string): Promise<void> {
+    const queue = [...this.#queues.values()].find(each =>
+      key.startsWith(`${each.qualifiedName}:de:`),
+    )
+    if (queue === undefined || this.#hasOldBrokers) return
+    const id = key.slice(`${queue.qualifiedName}:de:`.length)
+    const found = await queue.expiring(`de:${id}`)
+    if (found === undefined) return
+    const command = { do: 'importKey', id, jobId: found.value, ttl: found.ttl } as const
+    const result = await this.#session.run(queue.qualifiedName, command).catch(refusalOf)
+    if (result instanceof Refusal) this.#count(queue, 'deduplication key', [id], [result])
   }
 
   async copy(queue: SourceQueue, { counts }: Survey): Promise<void> {
@@ -142,7 +176,9 @@ export class Copier implements AsyncDisposable {
     if (isDenial(result)) throw new Refusal('a job in Klamm has its id, which its flow needs')
     if (result.value === null) return
     this.#countCopy(queue, 'jobs')
-    if (result.value !== command.job.id) this.#tallyOf(queue).renumbered += 1
+    if (result.value === command.job.id) return
+    this.#tallyOf(queue).renumbered += 1
+    this.#listener.renumbered(queue, `${command.job.id}`, `${result.value}`)
   }
 
   async #copyScheduler(queue: SourceQueue, id: string): Promise<void> {
@@ -172,7 +208,12 @@ export class Copier implements AsyncDisposable {
       deduplication,
       parent: await this.#parentOf(queue, source, depth),
     }
-    const past = { ...pastOf(source), children: children.length > 0 ? children : undefined }
+    const { processedBy, deduplicationId } = json
+    const past = {
+      ...pastOf(source),
+      ...(!this.#hasOldBrokers && { processedBy, deduplicationId }),
+      children: children.length > 0 ? children : undefined,
+    }
     return { do: 'add', job, past }
   }
 
@@ -211,6 +252,8 @@ export class Copier implements AsyncDisposable {
   async #copyParent(queue: SourceQueue, id: string, depth: number): Promise<boolean> {
     try {
       const state = await queue.stateOf(id)
+      // Copied now, it would lose its place in its list.
+      if (state !== 'waiting-children' && !this.#hasWorkers) return state !== undefined
       const job = state && (await queue.job(id, state))
       if (job !== undefined) await this.#send(queue, await this.#commandFor(queue, job, depth))
       return job !== undefined
@@ -237,6 +280,10 @@ function pastOf({ id, state, json, logs, dueAt, isPending }: SourceJob): BullmqP
     progress: progress === 0 ? undefined : encoded(JSON.stringify(progress)),
     failure: (failedReason ?? stacktrace) ? failureOf({ failedReason, stacktrace }) : undefined,
     failedOn: state === 'failed' ? (json.finishedOn ?? timestamp) : undefined,
+    completed:
+      state === 'completed'
+        ? { on: json.finishedOn ?? timestamp, result: encoded(json.returnvalue || 'null') }
+        : undefined,
     logs: logs.length > 0 ? logs : undefined,
     waitsForChildren: state === 'waiting-children' || undefined,
     isPending: (isPending && state !== 'failed') || undefined,
@@ -247,6 +294,7 @@ function lengthOf({ json, logs, children }: SourceJob): number {
   const texts = [
     json.data,
     json.stacktrace,
+    json.returnvalue,
     ...logs,
     ...children.map(each => each.value ?? each.key),
   ]

@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Kafka } from '@klamm/client'
+import { klammNameOf, splitLast } from '@klamm/client/internal/bullmq'
 import { type Command, InvalidArgumentError } from 'commander'
 import { Exit } from '../../../exit-codes.ts'
 import { type GlobalOptions, withAdmin } from '../../../options.ts'
@@ -15,12 +16,23 @@ import { SourceQueue, type Survey } from './source-queue.ts'
 interface ImportOptions {
   readonly from: string
   readonly prefix: string
+  /** False if `prefix` is only the default. */
+  readonly hasPrefix: boolean
+  readonly all?: boolean
   readonly names: readonly string[]
 }
 
 type Surveys = ReadonlyMap<SourceQueue, Survey>
 
 const repeat = 'run the import again: it copies only what is missing'
+
+const risks = {
+  used:
+    'has had jobs in Klamm before its import, so ids may name other jobs than in Redis, and ' +
+    'schedulers may have run again; import before the application starts',
+  oldBroker:
+    'is on a broker before 0.8.0, which may reuse the ids of finished jobs; update the brokers',
+} as const
 
 /** Without a terminal, a line of progress is printed after this many jobs. */
 const linesEvery = 50_000
@@ -34,8 +46,24 @@ export async function importQueues(command: Command, options: ImportOptions): Pr
   const globals = command.optsWithGlobals<GlobalOptions>()
   using server = new RedisServer(address, globals.timeout * 1_000)
   await server.connect()
-  const surveys = await surveyAll(server, options)
-  const tallies = await withAdmin(command, (_admin, _globals, kafka) => copyAll(kafka, surveys))
+  const found = await server.queues(options.prefix)
+  const chosen = chosenOf(found, options)
+  const left = found.filter(each => !chosen.includes(each))
+  for (const db of await server.otherDatabases()) {
+    printStatus(
+      `klamm: database ${db} has BullMQ queues too; to import them, end --from with /${db}`,
+    )
+  }
+  if (chosen.length === 0) nameLeftOut(left)
+  const surveys = await surveyAll(server, chosen, found, options)
+  const tallies = await withAdmin(command, async (_admin, _globals, kafka) => {
+    const copied = await copyAll(kafka, server, surveys, options)
+    // A user who imports in parts needs to know only what remains.
+    const isPart = options.hasPrefix || options.names.length > 0
+    const present = isPart && left.length > 0 ? await kafka.listQueues() : []
+    nameLeftOut(left.filter(each => !present.includes(klammNameOf(each))))
+    return copied
+  })
   const rows = [...tallies].map(([{ name }, tally]) => ({ queue: name, ...tally }))
   const fields = ['queue', 'jobs', 'schedulers', 'renumbered', 'skipped', 'refused'] as const
   printRows(
@@ -45,6 +73,8 @@ export async function importQueues(command: Command, options: ImportOptions): Pr
   )
   const refused = rows.reduce((sum, row) => sum + row.refused, 0)
   const problems = refused === 0 ? [] : [`${counted(refused, 'item')} could not be copied`]
+  const renumbered = rows.reduce((sum, row) => sum + row.renumbered, 0)
+  if (options.all && renumbered > 0) problems.push(`${counted(renumbered, 'job')} got another id`)
   for (const [queue, before] of surveys) {
     if (isDeepStrictEqual(await queue.survey(), before)) continue
     problems.push(`the queue ${queue.name} has changed in Redis, so jobs may be missing; ${repeat}`)
@@ -57,18 +87,38 @@ function failWith(problems: readonly string[], code: 'failed' | 'notFound'): voi
   if (problems.length > 0) throw new Exit(code)
 }
 
+/** Takes and returns qualified names. */
+function chosenOf(found: readonly string[], options: ImportOptions): string[] {
+  const { prefix, hasPrefix, names, all } = options
+  if (names.length > 0) return [...new Set(names)].map(name => `${prefix}:${name}`)
+  return found.filter(each => (all && !hasPrefix) || splitLast(each)[0] === prefix)
+}
+
+function nameLeftOut(queues: readonly string[]): void {
+  for (const [prefix, own] of Map.groupBy(queues.map(splitLast), ([prefix]) => prefix)) {
+    const names = own.map(([, name]) => name).join(', ')
+    printStatus(`klamm: not imported, with the prefix ${prefix}: ${names}; see --all and --prefix`)
+  }
+}
+
 /** Nothing is copied unless all queues are ready. */
-async function surveyAll(server: RedisServer, { prefix, names }: ImportOptions): Promise<Surveys> {
-  const chosen = names.length > 0 ? new Set(names) : await server.queueNames(prefix)
+async function surveyAll(
+  server: RedisServer,
+  chosen: readonly string[],
+  found: readonly string[],
+  { prefix, all = false }: ImportOptions,
+): Promise<Surveys> {
+  const nameOf = (queue: string): string =>
+    splitLast(queue)[0] === prefix ? splitLast(queue)[1] : queue
   const surveys = new Map<SourceQueue, Survey>()
-  for (const name of chosen) {
-    const queue = new SourceQueue(server, prefix, name)
+  for (const each of chosen) {
+    const queue = new SourceQueue(server, each, nameOf(each), all)
     surveys.set(queue, await queue.survey())
   }
   const where = `with the prefix ${prefix} in this database`
   if (surveys.size === 0) failWith([`Redis has no BullMQ queue ${where}`], 'notFound')
   const missing = [...surveys].filter(([, { exists }]) => !exists).map(([{ name }]) => name)
-  const known = missing.length > 0 ? await server.queueNames(prefix) : []
+  const known = found.map(nameOf)
   failWith(
     missing.map(name => `Redis has no queue ${name} ${where}${suggestion(name, known)}`),
     'notFound',
@@ -89,7 +139,12 @@ function obstacleOf(name: string, { isPaused, counts }: Survey): string | undefi
   return `the queue ${name} still has ${counted(counts.active, 'active job')}; ${advice}`
 }
 
-async function copyAll(kafka: Kafka, surveys: Surveys): Promise<ReadonlyMap<SourceQueue, Tally>> {
+async function copyAll(
+  kafka: Kafka,
+  server: RedisServer,
+  surveys: Surveys,
+  { all }: ImportOptions,
+): Promise<ReadonlyMap<SourceQueue, Tally>> {
   const counts = [...surveys.values()].flatMap(survey => Object.values(survey.counts))
   const total = counts.reduce((sum, count) => sum + count, 0)
   let done = 0
@@ -101,11 +156,24 @@ async function copyAll(kafka: Kafka, surveys: Surveys): Promise<ReadonlyMap<Sour
       const isLogged = !process.stderr.isTTY && done % linesEvery < count
       if (isLogged) printStatus(`jobs and schedulers: ${done} of ${total}`)
     },
+    renumbered(queue, from, to) {
+      progress.note(`klamm: job ${from} of the queue ${queue.name} now has the id ${to}`)
+    },
     refused(queue, what, reason) {
       progress.note(`klamm: ${what} of the queue ${queue.name} is not copied: ${reason}`)
     },
   })
-  for (const [queue, survey] of surveys) await copier.prepare(queue, survey)
+  let hasRisk = false
+  for (const [queue, survey] of surveys) {
+    const risk = await copier.prepare(queue, survey)
+    if (risk !== undefined) progress.note(`klamm: the queue ${queue.name} ${risks[risk]}`)
+    hasRisk ||= risk !== undefined
+  }
+  if (all && hasRisk) failWith(['no job was copied; to import all the same, omit --all'], 'failed')
   for (const [queue, survey] of surveys) await copier.copy(queue, survey)
+  // After the jobs, which would otherwise be duplicates of themselves.
+  for await (const keys of server.scan('*:de:*')) {
+    await Promise.all(keys.map(key => copier.copyKey(key)))
+  }
   return copier.tallies
 }

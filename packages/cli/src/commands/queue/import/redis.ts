@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { unescape as decoded } from 'node:querystring'
 import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
-import { checkVersion } from '@klamm/client/internal/bullmq'
+import { checkVersion, splitLast } from '@klamm/client/internal/bullmq'
 import type { Queue } from 'bullmq'
 import { InvalidArgumentError } from 'commander'
 import type { Redis } from 'ioredis'
@@ -122,23 +122,58 @@ export class RedisServer implements Disposable {
     return new this.#Queue(name, { ...options, skipVersionCheck: true }).on('error', () => {})
   }
 
-  /** BullMQ has no list of queues, but each has a key with its metadata. */
-  async queueNames(prefix: string): Promise<string[]> {
-    const pattern = `${prefix.replace(/[*?[\]\\]/g, '\\$&')}:*:meta`
-    const names = new Set<string>()
+  /** A key can come more than once. */
+  async *scan(pattern: string): AsyncGenerator<string[], void> {
     let cursor = '0'
     do {
       const [next, keys] = await this.read(() =>
         this.client.scan(cursor, 'MATCH', pattern, 'COUNT', 10_000),
       )
-      for (const key of keys) names.add(key.slice(prefix.length + 1, -':meta'.length))
+      yield keys
       cursor = next
     } while (cursor !== '0')
-    return [...names].filter(name => /^[^:]+$/.test(name)).sort()
+  }
+
+  /**
+   * The qualified names of all queues. BullMQ has no list of them, but each has a key with its
+   * metadata. Outside `prefix`, other programs can have such keys, so a queue also needs events.
+   */
+  async queues(prefix?: string): Promise<string[]> {
+    const found = new Set<string>()
+    const check = async (queue: string): Promise<void> => {
+      const [own, name] = splitLast(queue)
+      const type =
+        own === prefix ? 'stream' : await this.client.type(`${queue}:events`).catch(denied)
+      if (name !== '' && type === 'stream') found.add(queue)
+    }
+    for await (const keys of this.scan('*:*:meta')) {
+      await this.read(() => Promise.all(keys.map(key => check(splitLast(key)[0]))))
+    }
+    return [...found].sort()
+  }
+
+  /** The numbers of the server's other databases that have queues. No call may run meanwhile. */
+  async otherDatabases(): Promise<number[]> {
+    const { client } = this
+    const found: number[] = []
+    const keyspace = await this.read(() => client.info('keyspace').catch(denied))
+    for (const db of (keyspace?.match(/(?<=^db)\d+/gm) ?? []).map(Number)) {
+      if (db === this.#address.db || !(await this.read(() => client.select(db).catch(denied))))
+        continue
+      if ((await this.queues()).length > 0) found.push(db)
+      await this.read(() => client.select(this.#address.db))
+    }
+    return found
   }
 
   [Symbol.dispose](): void {
     // Closing a connection that has ended would start a timer, which delays the exit.
     if (this.client.status !== 'end') this.client.disconnect()
   }
+}
+
+/** Redis refuses keys and commands that its ACLs keep from this user, and keys of other nodes. */
+function denied(error: Error): undefined {
+  if (error.name !== 'ReplyError') throw error
+  return undefined
 }

@@ -1,11 +1,12 @@
 // Reads one BullMQ queue in Redis, and changes nothing. It uses BullMQ's API, apart from what this
-// lacks: a job's due time and log length, a deduplication key's expiry, and the last event.
+// lacks: a job's due time and log length, a deduplication key's expiry, counters and the last event.
 
+import { splitLast } from '@klamm/client/internal/bullmq'
 import { type BullmqState, bullmqLimits, type ChildSet, childSets } from '@klamm/protocol/bullmq'
 import type { IQueueBackend, JobJson, JobSchedulerJson, JobType, Queue } from 'bullmq'
 import type { RedisServer } from './redis.ts'
 
-export type CopiedState = Exclude<BullmqState, 'active' | 'completed'>
+export type CopiedState = Exclude<BullmqState, 'active'>
 
 /** BullMQ 5 moves the waiting jobs of a paused queue to the list `paused`, which runs first. */
 export const lists = [
@@ -15,6 +16,7 @@ export const lists = [
   'delayed',
   'waiting-children',
   'failed',
+  'completed',
 ] as const
 export type List = (typeof lists)[number]
 
@@ -51,6 +53,8 @@ export class Refusal extends Error {}
 
 /** The score of a delayed job is its due time, times this, plus a counter. */
 const scoresPerMs = 0x1000
+/** A hundred years, which is the most that brokers accept. */
+const maxTtlMs = 3_155_760_000_000
 
 export class SourceQueue {
   readonly name: string
@@ -58,12 +62,15 @@ export class SourceQueue {
   readonly #server: RedisServer
   readonly #queue: Queue
   readonly #backend: IQueueBackend
+  readonly #withCompleted: boolean
 
-  constructor(server: RedisServer, prefix: string, name: string) {
+  /** `name` is what messages call the queue. */
+  constructor(server: RedisServer, qualifiedName: string, name: string, withCompleted: boolean) {
     this.name = name
-    this.qualifiedName = `${prefix}:${name}`
+    this.qualifiedName = qualifiedName
+    this.#withCompleted = withCompleted
     this.#server = server
-    this.#queue = server.queue(prefix, name)
+    this.#queue = server.queue(...splitLast(qualifiedName))
     this.#backend = this.#queue.getBackend()
   }
 
@@ -71,6 +78,7 @@ export class SourceQueue {
     return this.#server.read(async () => {
       const meta = await this.#backend.getQueueMeta()
       const counts = await this.#queue.getJobCounts(...([...lists, 'active'] as JobType[]))
+      if (!this.#withCompleted) counts.completed = 0
       const schedulers = await this.#queue.getJobSchedulersCount()
       const events = this.#queue.toKey('events')
       const [last] = await this.#server.client.xrevrange(events, '+', '-', 'COUNT', 1)
@@ -86,6 +94,26 @@ export class SourceQueue {
     })
   }
 
+  /** The last number that was used as an id, and the window of the rate limit. */
+  async counters(): Promise<{ lastId: number; limiter: [number, number] | undefined }> {
+    const lastId = Number(
+      await this.#server.read(() => this.#server.client.get(this.#queue.toKey('id'))),
+    )
+    const window = await this.expiring('limiter')
+    const count = Math.min(Number(window?.value), Number.MAX_SAFE_INTEGER)
+    return { lastId, limiter: window && [count, window.ttl] }
+  }
+
+  /** Undefined unless the queue has this key, and it expires. */
+  expiring(name: string): Promise<{ value: string; ttl: number } | undefined> {
+    const [{ client }, key] = [this.#server, this.#queue.toKey(name)]
+    return this.#server.read(async () => {
+      const ttl = Math.min(await client.pttl(key), maxTtlMs)
+      const value = ttl > 0 ? await client.get(key) : null
+      return value === null ? undefined : { value, ttl }
+    })
+  }
+
   /** In the order in which the jobs would run. `end` is exclusive, and within the list. */
   async ids(list: List, start: number, end: number): Promise<string[]> {
     const [ids = []] = await this.#server.read(() =>
@@ -94,10 +122,10 @@ export class SourceQueue {
     return list === 'paused' || list === 'wait' ? ids.toReversed() : ids
   }
 
-  /** Undefined for a job that has completed, or does not exist. */
+  /** Undefined for a job that does not exist, or has completed and is not wanted. */
   async stateOf(id: string): Promise<CopiedState | undefined> {
     const state = await this.#server.read(() => this.#queue.getJobState(id))
-    if (state === 'completed' || state === 'unknown') return undefined
+    if ((state === 'completed' && !this.#withCompleted) || state === 'unknown') return undefined
     if (state === 'active') throw new Refusal('it is running')
     return state === 'waiting' ? 'wait' : state
   }
