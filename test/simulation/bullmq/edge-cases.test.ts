@@ -9,8 +9,8 @@ import { Application, claim, obliterate } from './calls.ts'
 import { refuseChildLate } from './late-refusal.ts'
 
 /** Has the BullMQ queue `b`, and a worker that has claimed nothing yet. */
-async function start() {
-  const site = await StoreCluster.start()
+async function start(config = {}) {
+  const site = await StoreCluster.start({ config })
   const process = (name: string) => new Application(site.world.node(name).start(), [1])
   const app = process('app')
   const queue = app.open('b')
@@ -247,7 +247,7 @@ test('a queue takes a limited number of workers and listeners', async () => {
 })
 
 test('a full store holds up only adds, which keep their order', async () => {
-  const { site, app, queue, worker, settle } = await start()
+  const { site, app, queue, worker, settle } = await start({ 'log.dir.min.free.bytes': '64000000' })
   await settle(Promise.all([1, 2].map(data => app.add(queue, data))))
   const { disk } = site.cluster.node(1)
   disk.set({ capacityBytes: 1e9 })

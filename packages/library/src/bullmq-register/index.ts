@@ -16,16 +16,18 @@ import { offerToSandboxes, sandboxOptions } from './sandboxes.ts'
 
 const load = createRequire(import.meta.url)
 const isSandbox = !isMainThread || Boolean(process.env.KLAMM_PARENT_RELAY)
+let hasWorker = false
 
 const backendOf = lazyFactory(async () => {
   const client = await defaultClient()
-  if (!process.env.KLAMM_PARENT_RELAY) await offerToSandboxes()
+  if (hasWorker && !process.env.KLAMM_PARENT_RELAY) await offerToSandboxes()
   return client
 })
 
 const factory: typeof backendOf = (name, options, needs) => {
   // These options are the worker's own copy, from which it is about to start its sandboxes.
   if (needs?.withBlockingConnection) {
+    hasWorker = true
     Object.assign(options, sandboxOptions(options, import.meta.filename))
   }
   return backendOf(name, options, needs)
@@ -40,10 +42,11 @@ for (const { directory, version } of copies) {
   if (isSupported(version)) load(directory).setDefaultBackendFactory(factory)
   else warn(`BullMQ ${version} in ${directory} keeps using Redis; Klamm needs 6.2 or a later 6.x`)
 }
-if (copies.length === 0) {
-  warn('no node_modules has BullMQ. A bundled copy keeps using Redis, unless it gets klammBackend')
-} else {
+if (copies.length > 0) {
   // A BullMQ application closes its own workers, which can take as long as their jobs do.
   declareForProcess({ handleSignals: processDefaults().declared?.handleSignals ?? false })
   if (!isSandbox) joinAtStart()
+} else if (`${process.execArgv} ${process.env.NODE_OPTIONS}`.includes('bullmq/register')) {
+  // A program that merely imports all of Klamm's entry points must stay silent.
+  warn('no node_modules has BullMQ. A bundled copy keeps using Redis, unless it gets klammBackend')
 }

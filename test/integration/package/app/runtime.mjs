@@ -7,7 +7,7 @@ import { scenario } from './scenario.cjs'
 
 const require = createRequire(import.meta.url)
 const entries = Object.keys(require('klamm/package.json').exports)
-  .filter(path => !path.includes('.', 1) && !path.endsWith('/register'))
+  .filter(path => !path.includes('.', 1))
   .map(path => `klamm${path.slice(1)}`)
 
 snapshot()
