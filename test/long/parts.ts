@@ -59,6 +59,7 @@ const damages: readonly Row[] = [
 
 /** CI runs each of these files with its own seeds. */
 const seededFiles: readonly Row[] = [
+  ['redis-import', 'test/integration/redis-import/import', [4, 0, 47]],
   ['steps', 'test/simulation/steps/simulation', [2, 1, 15]],
   ['steps-exact', 'test/simulation/steps/exact/simulation', [3, 0, 48]],
   ['steps-edits', 'test/simulation/steps/exact/edits', [2, 0, 24]],
