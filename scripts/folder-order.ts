@@ -35,6 +35,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'console/src': 'api server',
   'console/ui': 'lib components screens app.tsx main.tsx',
   'msk/src': 'model home run api server start-msk.ts',
+  'library/src': 'bullmq-register',
   'cli/src': 'bench consume produce schema commands program.ts run.ts main.ts',
 }
 

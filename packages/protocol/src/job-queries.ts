@@ -124,7 +124,7 @@ export interface DescribedJob {
   readonly flow?: { readonly id: string; readonly ref: string } | undefined
   /** The job that invoked this one or, in a BullMQ queue, its parent. */
   readonly parent?: JobAddress | undefined
-  /** With the part `data` or `dependencies`, in a BullMQ queue: the job's options there, as JSON. */
+  /** With the part `data` or `dependencies`, in a BullMQ queue: the job's options, as JSON. */
   readonly bullmqOptions?: string | undefined
   readonly payload?: JobPayload | undefined
   readonly result?: Base64 | undefined

@@ -10,7 +10,7 @@ import type { OfferedCluster } from './thread-offer.ts'
 
 export interface RelayContact extends Omit<OfferedCluster, 'client'> {
   readonly path: string
-  /** Other processes can reach the socket, but only this one's threads and sandboxes get the token. */
+  /** Other processes can reach the socket, but only our threads and sandboxes get the token. */
   readonly token: string
   readonly brokers: readonly string[]
 }

@@ -1,5 +1,5 @@
 // Reads one BullMQ queue in Redis, and changes nothing. It uses BullMQ's API, apart from what this
-// lacks: a job's due time and log length, a deduplication key's expiry, counters and the last event.
+// lacks: a job's due time and log length, the expiry of keys, counters and the last event.
 
 import { splitLast } from '@klamm/client/internal/bullmq'
 import { type BullmqState, bullmqLimits, type ChildSet, childSets } from '@klamm/protocol/bullmq'
