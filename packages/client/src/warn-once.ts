@@ -5,8 +5,13 @@ const warned = new Map<string, Set<string>>()
 
 /** Once per thread for each code and key. */
 export function warnOnce(code: string, message: string, key = ''): void {
-  const keys = warned.get(code) ?? new Set()
-  if (keys.has(key) || keys.size === maxKeys) return
-  warned.set(code, keys.add(key))
+  if (hasWarned(code, key)) return
+  warned.set(code, (warned.get(code) ?? new Set<string>()).add(key))
   process.emitWarning(message, { code })
+}
+
+/** Whether `warnOnce` would do nothing. */
+export function hasWarned(code: string, key: string): boolean {
+  const keys = warned.get(code)
+  return keys !== undefined && (keys.has(key) || keys.size === maxKeys)
 }

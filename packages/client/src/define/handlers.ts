@@ -16,11 +16,9 @@ import { asError } from '../queue/errors/thrown.ts'
 import type { SignalReader } from '../queue/steps/signal-readers.ts'
 import type { Steps } from '../queue/types/flow-types.ts'
 import type { Job, JobContext, JobHandler } from '../queue/types/types.ts'
-import { withExactNumbers } from '../serde/foreign-json.ts'
-import { validateParsed } from '../serde/validation.ts'
 import type { JobKind } from './job-kind.ts'
 import { readInRun } from './replayed-values.ts'
-import { longNumbersOf } from './serdes.ts'
+import { exactTextOf } from './serdes.ts'
 import { fromStored, storedText } from './stored-values.ts'
 import type {
   CallableMiddleware,
@@ -108,12 +106,8 @@ export function handlerOf(
   const run: JobHandler = async (job, base) => {
     try {
       if (kind.beforeRun !== undefined) await kind.beforeRun(job)
-      const numbers = longNumbersOf(job.data)
-      if (numbers !== undefined) {
-        const validate = validateParsed.bind(undefined, kind.data.schema)
-        const data = await withExactNumbers(kind.data.subject, job.data, numbers, validate)
-        Object.assign(job, { data })
-      }
+      const text = exactTextOf(job.data)
+      if (text) Object.assign(job, { data: await kind.data.withExactNumbers(job.data, text) })
       Object.assign(job, { data: await readInRun(kind.data, job.data, runOf(base)) })
     } catch (error) {
       // A schema that has thrown, as for a failed query, may pass in the next attempt.

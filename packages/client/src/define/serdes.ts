@@ -5,7 +5,7 @@ import { present } from '@klamm/base'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { mustBe } from '../option-checks.ts'
 import { textOf } from '../queue/payloads/records.ts'
-import { type LongNumber, parseJson, warnOfRounding } from '../serde/foreign-json.ts'
+import { parseJson, warnOfRounding } from '../serde/foreign-json.ts'
 import { json } from '../serde/json.ts'
 import { needsPlainJson } from '../serde/plain-json.ts'
 import type { Serde, SerdeContext } from '../serde/serde.ts'
@@ -99,25 +99,25 @@ export function serdeOf(
 
 /** The option by which a subscription gives its queue the serde of its events. */
 export const dataOption: unique symbol = Symbol('data')
-const numbersKey: unique symbol = Symbol.for('klamm.longNumbers')
+const textKey: unique symbol = Symbol.for('klamm.exactText')
 
-/** The data keeps its long numbers for the handler, which knows the schema. */
+/** Data with long numbers keeps its text for the handler, which knows the schema. */
 export const jsonData: Serde<unknown> = {
   serialize: jsonOf,
   deserialize(bytes, context) {
-    const [value, numbers] = bytes.length === 0 ? [] : parseJson(bytes, context)
-    if (numbers && typeof value === 'number') warnOfRounding(context.topic, numbers)
-    return withLongNumbers(value, numbers)
+    const [value, text] = bytes.length === 0 ? [] : parseJson(bytes, context)
+    if (text && typeof value === 'number') warnOfRounding(context.topic, value, text)
+    return withExactText(value, text)
   },
 }
 
-export function withLongNumbers(data: unknown, value: LongNumber[] | undefined): unknown {
-  if (value) Object.defineProperty(Object(data), numbersKey, { value })
+export function withExactText(data: unknown, value: string | undefined): unknown {
+  if (value) Object.defineProperty(Object(data), textKey, { value, configurable: true })
   return data
 }
 
-export function longNumbersOf(data: unknown): LongNumber[] | undefined {
-  return Object(data)[numbersKey]
+export function exactTextOf(data: unknown): string | undefined {
+  return Object(data)[textKey]
 }
 
 /** Output without a schema is JSON, unless that would lose a Set, a Map or a bigint. */

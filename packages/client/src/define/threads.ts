@@ -10,7 +10,7 @@ import {
 import type { JobContext, JobHandler } from '../queue/types/types.ts'
 import { outputOf, validateParsed } from '../serde/validation.ts'
 import { runOf, withSource } from './handlers.ts'
-import { longNumbersOf, plainSerde, withLongNumbers } from './serdes.ts'
+import { exactTextOf, plainSerde, withExactText } from './serdes.ts'
 import { fromStored, toStored } from './stored-values.ts'
 import { restoredFrom, type Values } from './values.ts'
 
@@ -24,10 +24,10 @@ export function threadLinkOf({ name, defined }: DefinedTarget, names: string[]):
   return { queue: name, names, state, toThread, fromThread: restoredFrom }
 }
 
-/** A copy between threads loses the symbol of the long numbers. */
+/** A copy between threads loses the symbol of the exact text. */
 function toThread(value: unknown): unknown {
-  const numbers = longNumbersOf(value)
-  return numbers ? new Map([[value, numbers]]) : asStored(value)
+  const text = exactTextOf(value)
+  return text ? new Map([[value, text]]) : asStored(value)
 }
 
 /** The default export of a thread's module. */
@@ -38,8 +38,8 @@ export function inThread(
 ): JobHandler {
   const run: JobHandler = async (job, base) => {
     const { write } = job
-    for (const [data, numbers] of job.data instanceof Map ? job.data : [])
-      Object.assign(job, { data: withLongNumbers(data, numbers) })
+    for (const [data, text] of job.data instanceof Map ? job.data : [])
+      Object.assign(job, { data: withExactText(data, text) })
     if (output) Object.assign(job, { write: (value: unknown) => write(asStored(value)) })
     const context = state
       ? { ...base, state: stateOver(state, base.state), [runLink]: runOf(base) }

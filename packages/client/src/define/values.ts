@@ -5,6 +5,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { KafkaError } from '../errors.ts'
 import { mustBe } from '../option-checks.ts'
 import { hasCode } from '../queue/errors/errors.ts'
+import { warnOfRounding, withExactNumbers } from '../serde/foreign-json.ts'
 import {
   issuesText,
   tryValidating,
@@ -91,6 +92,14 @@ export class Values {
     return whenValidated(validateParsed(this.schema, fromStored(stored)), result =>
       this.outputOf(result),
     )
+  }
+
+  /** For foreign JSON, before `read`. Returns a promise if the schema is asynchronous. */
+  withExactNumbers(value: unknown, text: string): unknown {
+    const validate = validateParsed.bind(undefined, this.schema)
+    if (this.validates) return withExactNumbers(this.subject, [value, text], this.#given, validate)
+    warnOfRounding(this.subject, value, text)
+    return value
   }
 
   outputOf(result: Validation): unknown {

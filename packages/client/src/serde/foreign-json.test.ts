@@ -42,3 +42,35 @@ test.for([
   expect([read(), read()]).toEqual([value, value])
   expect(warn).toHaveBeenCalledTimes(warnings)
 })
+
+const context = { topic: 'shapes', field: 'value' } as const
+const inArrays = (text: string): string => `${'['.repeat(59)}${text}${']'.repeat(59)}`
+
+test('a long number that the schema ignores causes no further validation', () => {
+  const check = vi.fn(() => true)
+  const items = z.array(z.object({ n: z.number(), unit: z.string().default('kg') }))
+  const { deserialize } = json(z.object({ items: items.optional() }).refine(check))
+  deserialize(Buffer.from(`{"items":[{"n":1.5,"id":${id}}],"x":${inArrays(price)}}`), context)
+  expect(check).toHaveBeenCalledOnce()
+})
+
+test('a schema that is known gives the same output as one that is only tried', () => {
+  using _warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  const leaves = [z.any(), z.number(), z.bigint(), z.coerce.string(), z.number().catch(0)]
+  const wrappers: ((leaf: z.ZodType) => z.ZodType)[] = [
+    a => z.object({ a: a.optional() }),
+    a => z.object({ a }).transform(({ a }) => `${a}`),
+    a => z.object({ a: z.union([z.null(), z.lazy(() => a)]) }),
+    a => z.object({}).catchall(a),
+    a =>
+      z.preprocess(value => ({ ...Object(value), b: `${Object(value).a}` }), z.looseObject({ a })),
+    a => z.looseObject({}).pipe(z.object({ a })),
+  ]
+  for (const schema of wrappers.flatMap(wrap => leaves.map(wrap))) {
+    const unknown = { '~standard': { ...schema['~standard'], vendor: 'other' } }
+    const bytes = Buffer.from(`{"a":${id}}`)
+    expect(json(schema).deserialize(bytes, context)).toEqual(
+      json(unknown).deserialize(bytes, context),
+    )
+  }
+})

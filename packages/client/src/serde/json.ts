@@ -44,7 +44,7 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
     },
     deserialize(bytes, context) {
       const validate = isOfQueue(context) ? validateParsed : validatePlainJson
-      const value = parse(bytes, context, each => validate(schema, each))
+      const value = parse(bytes, context, schema, each => validate(schema, each))
       return outputOf(validate(schema, value))
     },
   }
@@ -158,10 +158,15 @@ function stringify(value: unknown, context: SerdeContext): string {
   return text
 }
 
-function parse(bytes: Uint8Array, context: SerdeContext, validate?: Validate): unknown {
+function parse(
+  bytes: Uint8Array,
+  context: SerdeContext,
+  schema?: StandardSchemaV1,
+  validate?: Validate,
+): unknown {
   if (bytes.length === 0 && isOfQueue(context)) return undefined
-  const [value, numbers] = parseJson(bytes, context)
-  if (numbers && validate) return withExactNumbers(context?.topic, value, numbers, validate)
-  if (numbers) warnOfRounding(context?.topic, numbers)
+  const [value, text] = parseJson(bytes, context)
+  if (text && validate) return withExactNumbers(context?.topic, [value, text], schema, validate)
+  if (text) warnOfRounding(context?.topic, value, text)
   return value
 }
