@@ -11,8 +11,8 @@ import {
   isHolder,
   oldWorkers,
 } from '../state/declined.ts'
-import type { Job } from '../state/job.ts'
-import { listAsDeclined } from '../state/states.ts'
+import { extrasOf, type Job, never } from '../state/job.ts'
+import { endStepHold, listAsDeclined } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
 import { checkSuccessorOf } from './debouncing.ts'
@@ -25,6 +25,10 @@ const manySections = 8
 const maxHolders = 4
 /** A worker gets the jobs of further names, and declines each by itself. */
 const maxUnknownNames = 100
+/** A failed replay is tried again after as long as its job has been held, within these bounds. */
+const holdRetryMs = { min: 180_000, max: 3_600_000 }
+/** No worker has this `since`, so the job is offered to all, and still counts as held. */
+const noHolder = '=-1'
 
 /** Lets the store decline the other jobs of this name without sending them to the worker. */
 export function noteUnknownName(worker: Worker, { name }: Job): void {
@@ -82,7 +86,22 @@ export function holdAtStep(store: Store, { since }: Worker, job: Job, hold: Step
   const isCrowded = Object.keys(store.meta.declined ?? {}).length >= manySections
   const merges = isCrowded || holders.length >= maxHolders || holders[0]?.startsWith('<')
   const next = merges ? [`<${Math.max(since, ...holders.map(sinceOf))}`] : [...holders, `=${since}`]
+  if (hold.error !== undefined) {
+    const [heldAtMs = store.nowMs] = job.extras?.holdRetry ?? []
+    const delayMs = Math.min(Math.max(store.nowMs - heldAtMs, holdRetryMs.min), holdRetryMs.max)
+    extrasOf(job).holdRetry = [heldAtMs, store.nowMs + delayMs]
+  }
   return moveTo(store, job, [...entries.filter(each => !isHolder(each)), ...next], hold)
+}
+
+/** The error of a replay may have passed, as after the outage of a database. */
+export function retryHold(store: Store, job: Job): void {
+  const extras = extrasOf(job)
+  // A leader of 0.7.0 ends a hold without clearing its timer.
+  if (extras.stepHold === undefined) return
+  const others = entriesOf(extras.declinedBy).filter(each => !isHolder(each))
+  extras.holdRetry &&= [extras.holdRetry[0], never]
+  if (!moveTo(store, job, [...others, noHolder], extras.stepHold)) endStepHold(store, job)
 }
 
 /** Returns false if the store has no room for another section. */

@@ -10,7 +10,7 @@ import { expireState } from '../state/key-state.ts'
 import { kinds } from '../state/keys.ts'
 import { deleteOutputRows } from '../state/output.ts'
 import { isDataLoaded } from '../state/payloads.ts'
-import { moveJob } from '../state/states.ts'
+import { holdRetryAt, moveJob } from '../state/states.ts'
 import { startStatistics } from '../state/statistics.ts'
 import { hasTime, type Store } from '../state/store.ts'
 import { dueAt, takeTimer } from '../state/timers.ts'
@@ -18,6 +18,7 @@ import { after, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
 import { lookForDeadlock } from './deadlocks.ts'
 import { checkSuccessor } from './debouncing.ts'
+import { retryHold } from './declining.ts'
 import { expireEarlyEnding } from './dependencies.ts'
 import { receiveOwn } from './inbox.ts'
 import { copyKept } from './kept-copies.ts'
@@ -123,6 +124,7 @@ function runTimer(store: Store, timer: string, value: string): void {
       runJobTimer(store, job)
       lookForDeadlock(store, job)
     } else if (job !== undefined && isSuccessor(job)) checkSuccessor(store, job)
+    else if (job !== undefined && holdRetryAt(job) <= store.nowMs) retryHold(store, job)
   } else store.kind.runTimer(store, key)
 }
 

@@ -156,6 +156,8 @@ export interface Extras {
   declinedBy?: string | undefined
   /** Why the worker in `declinedBy` could not replay it. */
   stepHold?: StepHold | undefined
+  /** With the error of a `stepHold`: when it was first held, and when its holders get it again. */
+  holdRetry?: readonly [sinceMs: number, dueMs: number] | undefined
   /** See `ClaimedJob.replay`. */
   replay?: 'exact' | undefined
   /** Set while it waits under an order key, where it is in no section of its list. */

@@ -112,6 +112,11 @@ export function listAsDeclined(
   listJob(store, job)
 }
 
+/** When the workers whose replays have failed get the job again, or `never`. */
+export function holdRetryAt({ state, extras }: Job): number {
+  return (state === 'waiting' ? extras?.holdRetry?.[1] : undefined) ?? never
+}
+
 /** Lets the workers that have held the job get it again. The caller saves an active job. */
 export function endStepHold(store: Store, job: Job): void {
   if (job.extras?.stepHold === undefined) return
@@ -245,6 +250,8 @@ function list(store: Store, job: Job): boolean {
     job.extras.declinedBy = declinersOf(
       entriesOf(job.extras.declinedBy).filter(each => !isOffer(each)),
     )
+  if (job.extras?.holdRetry && !job.extras.stepHold?.error) job.extras.holdRetry = undefined
+  if (holdRetryAt(job) !== never) setTimer(store, holdRetryAt(job), jobKey(number))
   if (job.extras?.isSetAside && state !== 'blocked') job.extras.isSetAside = undefined
   if (
     job.extras?.invalid &&
@@ -277,6 +284,7 @@ function unlist(store: Store, job: Job): boolean {
   if (state === 'active') store.workers.ended(number, job.suspicion)
   if (state === 'cancelled' && job.hasRecord) unlistAsSkipped(store, job)
   if (state === 'suspended' && at !== never) clearTimer(store, at, jobKey(number))
+  if (holdRetryAt(job) !== never) clearTimer(store, holdRetryAt(job), jobKey(number))
   meta.counts[state] -= 1
   const isInGroup = count(store, job, -1)
   if (job.extras !== undefined) job.extras.holdsKey = job.extras.isInOrder = undefined
