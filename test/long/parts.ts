@@ -143,6 +143,7 @@ function comparisons(sizing: Sizing): Part[] {
   const known = ['--from', '0.5.0', '--to', '0.6.0', '--expect']
   const ofTypes = ['add: parameters', 'add: generic', 'worker: destructured', 'welcome: called']
   const proofs = [
+    part('behaviour-0.6.0', 'behaviour', '--from', '0.6.0', '--first', `${first}`),
     part('behaviour-breaks', 'behaviour', ...known, ' - undoing: finally', '--seeds', '1'),
     part('types-breaks', 'wrappers', ...known, ...ofTypes, '--entry', 'klamm/queue'),
   ]

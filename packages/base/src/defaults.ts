@@ -33,6 +33,10 @@ const table = {
   holdsProgrammingErrors: row(false, true),
   /** A new step that may be a finished one under another name holds the job. */
   holdsRenamedSteps: row(false, true),
+  /** A wait for a signal that the stored wait does not listen to holds the job. */
+  holdsChangedWaits: row(false, true, '0.8'),
+  /** `checkDeploy` fails for work in a queue that is neither in the build nor declared. */
+  checksAllQueues: row(false, true, '0.8'),
   /** The function of a step gets its context even if it declares no parameter. */
   alwaysPassesContext: row(false, true),
 

@@ -41,7 +41,7 @@ import type {
 import type { OutputAnswer, OutputRead } from './job-output.ts'
 import type { StatisticsSpan, StoreStatistics } from './job-statistics.ts'
 import type { DescribedUndo, JobStep, JobWait } from './job-steps.ts'
-import type { SubscriptionSummary } from './subscriptions.ts'
+import type { PassedRanges, SubscriptionSummary } from './subscriptions.ts'
 
 export interface JobAttempt {
   readonly startedAt: number
@@ -110,6 +110,8 @@ export interface DescribedJob {
   readonly replay?:
     | {
         readonly isExact: boolean
+        /** The steps with a pending undo. Missing before 0.8.0. */
+        readonly undos?: readonly string[] | undefined
         readonly signals: readonly (readonly [name: string, value: Base64])[]
       }
     | undefined
@@ -341,6 +343,8 @@ export interface JobQueries {
     PageQuery & { readonly prefix?: string | undefined },
     Page<StoredState & { readonly cursor: string }>,
   ]
+  /** A subscription's first period after the one with this number. 0.7.0 refuses this query. */
+  passedRanges: [{ readonly after: number }, PassedRanges | null]
   /** This one and the next only in a BullMQ queue. There may be fewer answers, but at least one. */
   bullmq: [{ readonly queries: readonly BullmqQuery[] }, readonly unknown[]]
   bullmqWait: [{ readonly wait: BullmqWait }, unknown]

@@ -98,6 +98,16 @@ export interface PassedOver {
   readonly names: readonly { readonly name: string; readonly count: number }[]
 }
 
+/** Where the passed-over events of one period are; the broker's `Period` explains the fields. */
+export interface PassedRanges {
+  readonly number: number
+  readonly unnamed: string
+  readonly ranges: readonly Readonly<Record<'partition' | 'from' | 'to', number>>[]
+  readonly settled: readonly string[]
+  readonly counts: { readonly names: PassedOver['names']; readonly others: number }
+  readonly deliveries: readonly { readonly name: string; readonly cursor: readonly number[] }[]
+}
+
 /** What an operator should know about a subscription. A replay clears the first two. */
 export interface SubscriptionNotices {
   /**

@@ -8,11 +8,18 @@ import { Worker } from 'node:worker_threads'
 import { checkOut, releaseCommits } from '../../../scripts/checkout.ts'
 import { repositoryRoot } from '../../../scripts/repository.ts'
 import { type ComparisonOptions, comparisonCommand, conclude, today } from '../comparison.ts'
-import { isAllowed } from './allowances.ts'
 import { type Case, casesOf, changesOf, type Seen } from './cases.ts'
 
 /** A race may have another winner, so a job differs only if no two of so many runs agree. */
 const timings = 4
+/**
+ * For the conflicts between releases that docs/compatibility.md lists. No other difference is
+ * allowed; see docs/internals/test-suites.md#allowances.
+ */
+const restoringOptions: Record<string, object> = {
+  '0.5.0': { rejectAfterUndo: true },
+  '0.6.0': { continueAfterUndo: false },
+}
 const commits = releaseCommits()
 /** Earlier releases have neither undos nor definitions. */
 const releases = [...commits.keys()].filter(version => !/^0\.[1-4]\./.test(version))
@@ -27,7 +34,7 @@ const options = comparisonCommand('released-behaviour', releases, releases.slice
   .opts<ComparisonOptions & { first: number; seeds: number; generator?: string; trace?: true }>()
 
 const differences: string[] = []
-const counts = { programs: 0, lines: 0, allowed: 0 }
+const counts = { programs: 0, lines: 0 }
 for (const from of options.from) {
   const isBeforeExact = from === '0.5.0'
   // The release's own generators use no later feature, and cannot be edited along with a break.
@@ -63,9 +70,8 @@ async function compare(from: string, given: Case, threads: readonly Worker[]): P
     before
       .flatMap(one => after.map(other => changesOf(one[name], other[name])))
       .sort((a, b) => a.length - b.length)
-  const differs = (name: string): boolean =>
-    !changesIn(name).some(changes => changes.every(line => isAllowed(from, given, line)))
-  const restoring = from === '0.5.0' && options.to === today ? { rejectAfterUndo: true } : {}
+  const differs = (name: string): boolean => !changesIn(name).some(changes => changes.length === 0)
+  const restoring = options.to === today ? restoringOptions[from] : undefined
   const cases: Case[] = [given, { ...given, restoring }]
   let names: string[]
   do {
@@ -82,7 +88,6 @@ async function compare(from: string, given: Case, threads: readonly Worker[]): P
   if (options.trace) console.log(title, JSON.stringify(before[0], undefined, 2))
   counts.programs += names.length
   counts.lines += Object.values(before[0] as Seen).flat().length
-  counts.allowed += names.filter(name => !differs(name) && changesIn(name)[0]?.length).length
   return names
     .filter(differs)
     .map(name => [`${title}, ${name}`, ...changesIn(name)[0]!].join('\n  '))

@@ -5,6 +5,7 @@ import type { Random } from '@klamm/base'
 import type { Kafka, Queue } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { checkDeploy } from '../../../packages/testing/src/check-deploy/check-deploy.ts'
+import type { DeployFinding } from '../../../packages/testing/src/check-deploy/types.ts'
 import { Site } from '../definitions/site.ts'
 import { demand } from '../violation.ts'
 import {
@@ -31,6 +32,8 @@ export async function simulateForecasts(seed: number): Promise<Record<string, nu
 class Run {
   readonly outcomes: Record<string, number> = {}
   readonly #ledger = new Ledger()
+  /** The jobs that were cancelled to test a finding about their undos. */
+  readonly #cancelled = new Set<string | undefined>()
   readonly #site: Site
   readonly #random: Random
 
@@ -53,24 +56,29 @@ class Run {
       for (const { kind, id = '' } of started) if (kind === 'cancelled') await jobs.cancel(id)
       const unread = await this.#send(this.#random.pick(builds))
       await this.#site.sleep(2_000)
-      const stored = new Map<Work, boolean>()
+      const [stored, omitted] = [new Map<Work, number>(), [] as Work[]]
       for (const work of this.#ledger.all) {
         const job = await unfinished(work.kind === 'event' ? events : jobs, work)
-        if (job || unread.includes(work)) stored.set(work, !!job?.steps?.length)
+        if (job || unread.includes(work)) stored.set(work, job?.steps?.length ?? 0)
+        else if (work.kind === 'event' && !work.isDone) omitted.push(work)
         work.hasMetBug = false
       }
-      const named = await this.#report(build, kafka)
+      const named = await this.#report(build, kafka, jobs)
       stop = await this.#start(build)
       await this.#site.sleep(settleMs)
-      for (const [work, hadSteps] of stored) {
+      // The passed-over events that this build gets.
+      for (const work of omitted)
+        if (named.has(work.id ?? '') || (await unfinished(events, work))) stored.set(work, 0)
+      for (const [work, steps] of stored) {
         const outcome = named.get(work.id ?? '') ?? 'fine'
         named.delete(work.id ?? '')
         this.outcomes[outcome] = (this.outcomes[outcome] ?? 0) + 1
-        // The check calls no handler of a job without steps, so it cannot know its bugs.
-        const seen = work.hasMetBug && !hadSteps ? 'fine' : await fateOf(work, jobs, events)
+        // The check runs no code after a job's last stored step, so it cannot know a bug there.
+        const isBeyond = steps === 0 || (steps === 1 && build.bug === 'after' && outcome === 'fine')
+        const seen = work.hasMetBug && isBeyond ? 'fine' : await fateOf(work, jobs, events)
         const isRight =
           outcome === 'unchecked'
-            ? work.kind === 'cancelled' && hadSteps
+            ? (work.kind === 'cancelled' || this.#cancelled.has(work.id)) && steps > 0
             : seen === (outcome === 'change' ? 'skipped' : outcome)
         demand(
           'DEPLOY-4',
@@ -83,21 +91,27 @@ class Run {
     }
   }
 
-  async #report(build: Build, against: Kafka): Promise<Map<string, string>> {
+  async #report(build: Build, against: Kafka, jobs: Queue): Promise<Map<string, string>> {
     const scratch = new Ledger()
     for (const { kind, name } of this.#ledger.all) scratch.add(kind, name)
     scratch.ran = work => void Object.assign(work, { isDone: true })
     const { queue, topic } = definitionsOf(build, against)
     const named = new Map<string, string>()
+    const withoutUndo: string[] = []
+    const onJob = (id: string, { outcome, message }: DeployFinding): void => {
+      named.set(id, outcome)
+      if (message.startsWith('if it fails or is cancelled')) withoutUndo.push(id)
+    }
     await checkDeploy(
       [
         [queue, jobHandlers(build, scratch)],
         [topic, { [subscriptionName]: eventHandlers(build, scratch) }],
       ],
-      { against, allow: () => true, onJob: (id, { outcome }) => named.set(id, outcome) },
+      { against, allow: () => true, onJob },
     )
     const hasRun = scratch.all.some(({ isDone, undone }) => isDone || undone.size > 0)
     demand('DEPLOY-4', !hasRun, () => 'the check has run a job, a step or an undo')
+    for (const id of withoutUndo) if (await jobs.cancel(id)) this.#cancelled.add(id)
     return named
   }
 

@@ -30,7 +30,7 @@ export function readInRun(
   if (validations === undefined || text === undefined) return values.read(value)
   const input = validations.stored.length === 0 ? undefined : hashOf(step, text)
   const kept = validations.stored.findLast(each => each.input === input)
-  const keptText = kept && (kept.output ?? text)
+  const keptText = kept || validations.assumesAccepted ? (kept?.output ?? text) : undefined
   const keep = (output: unknown): unknown => {
     const made = textIfStorable(output)
     if (made === undefined || made === keptText) return output

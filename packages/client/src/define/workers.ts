@@ -12,7 +12,12 @@ import {
 } from '../queue/definitions/definitions.ts'
 import { hasCode } from '../queue/errors/errors.ts'
 import { checkNames } from '../queue/options/options.ts'
-import { type ReplayLink, replayLink, withErrors } from '../queue/options/replay-options.ts'
+import {
+  type ReplayLink,
+  replayLink,
+  replaySwitchNames,
+  withErrors,
+} from '../queue/options/replay-options.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
@@ -35,7 +40,7 @@ export const optionNames = [
   'timeout',
   'name',
   'stopBetweenSteps',
-  'rejectAfterUndo',
+  ...replaySwitchNames,
   'completionDelay',
   'use',
 ]
@@ -123,9 +128,16 @@ export function replayLinkOf(
   kinds: ReadonlyMap<string, JobKind>,
   defaults: DefaultSettings,
 ): ReplayLink {
-  const { holdsProgrammingErrors, holdsRenamedSteps, alwaysPassesContext } = defaults
+  const { holdsProgrammingErrors, holdsRenamedSteps, holdsChangedWaits, alwaysPassesContext } =
+    defaults
   const changesOf: ReplayLink['changesOf'] = job => kinds.get(job)?.replay
-  return { changesOf, holdsProgrammingErrors, holdsRenamedSteps, alwaysPassesContext }
+  return {
+    changesOf,
+    holdsProgrammingErrors,
+    holdsRenamedSteps,
+    holdsChangedWaits,
+    alwaysPassesContext,
+  }
 }
 
 function checkForOlderWorker(options: WithDurations<WorkerOptions>): void {

@@ -11,13 +11,13 @@ import { declare, isSame, wantedValue } from '../queue/setup/core/settings-rule.
 import { valueInEffect, valuesOf } from '../queue/setup/setting-values.ts'
 import { stateOf } from '../queue/setup/settings-record.ts'
 import { tryDecode } from '../queue/store/job-format.ts'
-import type { Store } from '../queue/store/store.ts'
-import type { Forecast } from './dry-runs.ts'
+import type { Forecast } from './dry-steps.ts'
+import type { DryStore } from './dry-store.ts'
 import type { StoredQueue } from './stored-work.ts'
 
 /** `ticksOf` is the brokers' function, which returns a text for an invalid pattern. */
 export async function* declarationChanges(
-  store: Store,
+  store: DryStore,
   code: QueueCode,
   queue: StoredQueue,
   schedulers: ReadonlyMap<string, DescribedScheduler>,
@@ -62,7 +62,7 @@ export async function* declarationChanges(
   }
 }
 
-function isSameScheduler({ format }: Store, a: SchedulerDefinition, b: typeof a): boolean {
+function isSameScheduler({ format }: DryStore, a: SchedulerDefinition, b: typeof a): boolean {
   // A serializer may encrypt the same data differently each time.
   const part = (of: SchedulerDefinition, name: string): unknown =>
     name === 'data'
@@ -72,7 +72,7 @@ function isSameScheduler({ format }: Store, a: SchedulerDefinition, b: typeof a)
 }
 
 function* settingChanges(
-  { context }: Store,
+  { context }: DryStore,
   { target: { defined } }: QueueCode,
   { states, configs: lists }: StoredQueue,
 ): Generator<Forecast> {

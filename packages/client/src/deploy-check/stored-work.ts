@@ -12,7 +12,11 @@ import {
   type Page,
   type StoreSummary,
 } from '@klamm/protocol/jobs'
-import { eventPositionOf, parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
+import {
+  eventPositionOf,
+  type PassedRanges,
+  parseSubscriptionQueue,
+} from '@klamm/protocol/subscriptions'
 import type { ConfigEntry } from '../admin/configs.ts'
 import type { ClientCore } from '../core.ts'
 import { readRanges } from '../queue/cluster/log-reader.ts'
@@ -22,7 +26,8 @@ import {
   type TopicStates,
   topicStates,
 } from '../queue/cluster/stored-queue.ts'
-import { isDenied } from '../queue/errors/errors.ts'
+import { hasCode, isDenied } from '../queue/errors/errors.ts'
+import { asError } from '../queue/errors/thrown.ts'
 import { readState } from '../queue/setup/settings-record.ts'
 import { describeSubscription, positionOf } from '../queue/setup/subscriptions.ts'
 import { isJobStore, leadersOf } from '../queue/setup/upkeep.ts'
@@ -37,6 +42,9 @@ export interface StoredQueue {
   /** About how many jobs and events follow. */
   readonly total: number
   readonly hasState?: boolean
+  readonly schedulers?: number
+  /** Whether its `passedOver` entries follow. Brokers and samples of 0.7.0 have none. */
+  readonly hasPassedOver?: boolean
   readonly subscription?: StoreSummary['subscription']
   /** By role. Missing if the user may not read them. */
   readonly configs?: Record<string, [string, ConfigEntry][]> | undefined
@@ -50,6 +58,8 @@ export interface StoredJob {
   readonly status: DescribedJob['state'] | 'unread'
   /** Those that no step has taken yet. Unknown below `klamm.version` 8. */
   readonly signals?: NonNullable<DescribedJob['replay']>['signals'] | undefined
+  /** The steps with a pending undo. Brokers and samples of 0.7.0 lack them. */
+  readonly undos?: readonly string[] | undefined
   readonly minVersion?: number | undefined
   /** Why the brokers would make a dead letter of this event. */
   readonly error?: string | undefined
@@ -58,9 +68,16 @@ export interface StoredJob {
 export type Entry =
   | StoredQueue
   | StoredJob
+  | { readonly type: 'passedOver'; readonly event: StoredJob }
   | { readonly type: 'scheduler'; readonly scheduler: DescribedScheduler }
   | { readonly type: 'state'; readonly key: string; readonly value: string }
-  | { readonly type: 'unchecked' | 'note'; readonly message: string; readonly count: number }
+  | {
+      readonly type: 'unchecked' | 'note'
+      readonly message: string
+      readonly count: number
+      /** In a note: the queue outside the build that has work, or may have if `count` is 0. */
+      readonly other?: string
+    }
 
 /** The brokers' function that makes a job of a record. */
 type EventOf = (
@@ -70,13 +87,19 @@ type EventOf = (
   record: StoredRecord,
 ) => { job: NewJob; timestamp: number; error?: string | undefined } | undefined
 
+interface Reading {
+  readonly eventOf: EventOf
+  /** Whether the passed-over events with this name are needed. */
+  wants(name: string): boolean
+}
+
 const unfinished = ['waiting', 'active', 'delayed', 'blocked', 'suspended'] as const
 
 /** The `queue` comes before its work. What the user may not read becomes an `unchecked` entry. */
 export async function* readWork(
   core: ClientCore,
   name: string,
-  eventOf: EventOf,
+  reading: Reading,
 ): AsyncGenerator<Entry> {
   try {
     const context = { ...(await findQueue(core, name)), openCore: () => core }
@@ -85,11 +108,30 @@ export async function* readWork(
     const head = { type: 'queue', topic: topics.normal, level: level.current, states } as const
     if (states.normal === 'missing') yield { ...head, total: 0 }
     else if (level.has('inbox') && (await isJobStore(context)))
-      yield* readStore(context, head, eventOf)
+      yield* readStore(context, head, reading)
     else yield unchecked('the check needs a job store and klamm.version 6')
   } catch (error) {
     if (!isDenied(error)) throw error
     yield unchecked(`the user may not read its work: ${error.message}`)
+  }
+}
+
+/** The unfinished jobs, events and schedulers of a queue, or why they cannot be counted. */
+export async function countWork(core: ClientCore, name: string): Promise<number | string> {
+  try {
+    for await (const first of readWork(core, name, {
+      eventOf: () => undefined,
+      wants: () => false,
+    })) {
+      if ('message' in first) return first.count || first.message
+      if (first.type !== 'queue') continue
+      const { count = 0, due = 0 } = first.subscription?.notices.passedOver ?? {}
+      return first.total + (first.schedulers ?? 0) + count - due
+    }
+    return 0
+  } catch (error) {
+    // The outage of another service's queue must not end the check.
+    return asError(error).message
   }
 }
 
@@ -100,7 +142,7 @@ function unchecked(message: string, count = 0): Entry {
 async function* readStore(
   context: QueueContext,
   head: Omit<StoredQueue, 'total'>,
-  eventOf: EventOf,
+  reading: Reading,
 ): AsyncGenerator<Entry> {
   const { core, name } = context
   using leaders = await leadersOf(context)
@@ -113,7 +155,10 @@ async function* readStore(
   const total = unfinished.reduce((sum, state) => sum + count(state), lag?.unread ?? 0)
   if (isBullmq) return yield unchecked('BullMQ runs this queue', total)
   const hasState = states !== undefined
-  yield { ...head, total, hasState, subscription, configs: await configsOf(context) }
+  const schedulers = summaries.reduce((sum, each) => sum + each.schedulers, 0)
+  const hasPassedOver = !!lag?.passedOver && (await periodAfter(leaders, 0)) !== undefined
+  const configs = await configsOf(context)
+  yield { ...head, total, hasState, schedulers, hasPassedOver, subscription, configs }
   if (count('dead') > 0)
     yield { type: 'note', message: 'dead letters are not checked', count: count('dead') }
   for (const partition of summaries.keys()) {
@@ -126,21 +171,78 @@ async function* readStore(
   }
   if (!lag?.partitions.length) return
   const { topic } = lag
+  if (hasPassedOver) yield* readPassedOver(leaders, topic, reading)
   const { offsets: stable } = await positionOf(core, topic, 'end')
   for (const { partition, offset: start, end: last } of lag.partitions) {
     const end = Math.max(start, Math.min(last, stable[partition] ?? 0))
     if (end < last) yield unchecked('events are in or behind an open transaction', last - end)
     if (end === start) continue
-    for await (const records of readRanges(core, { topic, partition }, [{ start, end }])) {
-      for (const event of records.flatMap(record => eventOf(topic, partition, 0, record) ?? [])) {
-        const { id = '', name, rules, key, headers } = event.job
-        const data = bytesOf(event.job.data)?.toString('base64') ?? null
-        const { timestamp, error } = event
-        const job = { id, name, rules, key, headers, data, timestamp, attemptsMade: 0 }
-        yield { type: 'job', status: 'unread', job, error }
+    for await (const [event] of readEvents(
+      core,
+      topic,
+      { partition, from: start, to: end },
+      reading.eventOf,
+    ))
+      yield event
+  }
+}
+
+async function* readEvents(
+  core: ClientCore,
+  topic: string,
+  { partition, from: start, to: end }: PassedRanges['ranges'][number],
+  eventOf: EventOf,
+): AsyncGenerator<[event: StoredJob, offset: number]> {
+  for await (const records of readRanges(core, { topic, partition }, [{ start, end }])) {
+    for (const record of records) {
+      const event = eventOf(topic, partition, 0, record)
+      if (event === undefined) continue
+      const { id = '', name, rules, key, headers } = event.job
+      const data = bytesOf(event.job.data)?.toString('base64') ?? null
+      const { timestamp, error } = event
+      const job = { id, name, rules, key, headers, data, timestamp, attemptsMade: 0 }
+      yield [{ type: 'job', status: 'unread', job, error }, record.offset]
+    }
+  }
+}
+
+/** Undefined if the leader is too old for the query. */
+async function periodAfter(
+  leaders: Leaders,
+  after: number,
+): Promise<PassedRanges | null | undefined> {
+  return await leaders
+    .query(0, { op: 'passedRanges', after })
+    .catch(error => (hasCode(error, 'INVALID_REQUEST') ? undefined : Promise.reject(error)))
+}
+
+async function* readPassedOver(
+  leaders: Leaders,
+  topic: string,
+  { eventOf, wants }: Reading,
+): AsyncGenerator<Entry> {
+  const { offsets: starts } = await positionOf(leaders.core, topic, 'start')
+  let period = await periodAfter(leaders, 0)
+  for (; period; period = await periodAfter(leaders, period.number)) {
+    const { counts, ranges, settled, deliveries, unnamed } = period
+    if (counts.others === 0 && !counts.names.some(({ name }) => wants(name))) continue
+    for (const [index, range] of ranges.entries()) {
+      const from = Math.max(range.from, starts[range.partition] ?? range.to)
+      if (from >= range.to) continue
+      for await (const [event, offset] of readEvents(
+        leaders.core,
+        topic,
+        { ...range, from },
+        eventOf,
+      )) {
+        const name = event.job.name || unnamed
+        const [done = 0, next = 0] = deliveries.find(each => each.name === name)?.cursor ?? []
+        if (!settled.includes(name) && (index - done || offset - next) >= 0)
+          yield { type: 'passedOver', event: { ...event, job: { ...event.job, name } } }
       }
     }
   }
+  if (period === undefined) yield unchecked('further passed-over events are not read')
 }
 
 async function configsOf(context: QueueContext): Promise<StoredQueue['configs']> {
@@ -178,6 +280,7 @@ async function* readPartition(
       status,
       minVersion,
       signals: described.replay?.signals,
+      undos: described.replay?.undos,
       job: { ...job, state },
     }
   }

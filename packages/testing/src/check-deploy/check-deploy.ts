@@ -4,16 +4,18 @@
 import { ConfigError } from '@klamm/base/env'
 import { eventOf } from '@klamm/broker/deploy-rules'
 import { Kafka } from '@klamm/client'
+import { type ClientCore, checkNames } from '@klamm/client/internal'
 import {
-  type ClientCore,
-  checkNames,
-  listQueues,
-  parseSubscriptionQueue,
-} from '@klamm/client/internal'
-import { deployLink, msOf, readWork, type WorkerCode } from '@klamm/client/internal/deploy-check'
+  deployLink,
+  matcherOf,
+  msOf,
+  readWork,
+  type WorkerCode,
+} from '@klamm/client/internal/deploy-check'
 import { Findings, withProgress } from './findings.ts'
+import { readOtherQueues, type Workers } from './other-queues.ts'
 import { QueueCheck } from './queue-check.ts'
-import { type Line, readSample, sampled, writeSample } from './sample-file.ts'
+import { type Line, omitsSimilar, readSample, sampled, writeSample } from './sample-file.ts'
 import type { CheckDeployOptions, DeployBuild, DeployReport, DeploySampleOptions } from './types.ts'
 
 /** A replay waits a second for a missing step, so many run at once. A job and a step weigh 1. */
@@ -25,27 +27,29 @@ const maxTimeoutMs = 2 ** 31 - 1
 /**
  * Reports what a build would do to the stored jobs, events, settings and schedulers, and changes
  * nothing. Rejects if work would be held, rejected, failed or skipped, or could not be checked; the
- * error has the `report`. No step runs, but the code between the steps of a handler does.
+ * error has the `report`. No step runs, but the code between a job's stored steps does.
  */
 export async function checkDeploy(
   build: DeployBuild,
   options: CheckDeployOptions,
 ): Promise<DeployReport> {
-  checkNames('checkDeploy', options, ['against', 'allow', 'onJob', 'timeout'], false)
-  const { against, allow, onJob, timeout = 10_000 } = options
-  const [workers, timeoutMs] = [workersOf(build), msOf('timeout', timeout)]
-  demand(
-    timeoutMs > 0 && timeoutMs <= maxTimeoutMs,
-    `timeout must be 1 ms to 24 days, got ${timeout}`,
+  checkNames(
+    'checkDeploy',
+    options,
+    ['against', 'allow', 'onJob', 'timeout', 'strict', 'otherQueues'],
+    false,
   )
+  const { against, allow, onJob } = options
+  const workers = workersOf(build)
+  const rules = rulesOf(workers, options)
   for (const [name, given] of Object.entries({ allow, onJob }))
     demand(given === undefined || typeof given === 'function', `${name} must be a function`)
   demand(isFile(against) || isClient(against), 'against must be a client, or the path of a sample')
   // For a file, the client only supplies a clock, and never connects.
   await using core = (isFile(against) ? new Kafka({ brokers: ['127.0.0.1:1'] }) : against).core()
-  const lines = isFile(against) ? readSample(against) : readCluster(core, workers)
-  const findings = new Findings(onJob)
-  await checkAll(core, workers, withProgress<Line>(lines), findings, timeoutMs)
+  const lines = isFile(against) ? readSample(against) : readCluster(core, workers, rules)
+  const findings = new Findings(options)
+  await checkAll(core, workers, withProgress<Line>(lines), findings, rules)
   const report = findings.report()
   const isSafe = report.findings.every(
     each => each.outcome === 'change' || each.outcome === 'note' || allow?.(each) === true,
@@ -71,22 +75,62 @@ export async function saveDeploySample(
   await writeSample(to, sampled(withProgress(readCluster(core, workers)), perPath))
 }
 
-type Workers = ReadonlyMap<string, WorkerCode>
+interface Rules {
+  readonly timeoutMs: number
+  /** Whether the queue is outside the build, and declared as that of another service. */
+  isForeign(queue: string): boolean
+  /** Whether work in any further queue fails the check. */
+  readonly checksAllQueues: boolean
+}
 
-async function* readCluster(core: ClientCore, workers: Workers): AsyncGenerator<Line> {
-  for (const queue of workers.keys())
-    for await (const entry of readWork(core, queue, eventOf)) yield { queue, ...entry }
-  const all = await listQueues(core)
-  const others = all.filter(queue => !workers.has(queue))
-  const topicOf = (queue: string): string | undefined => parseSubscriptionQueue(queue)?.topic
-  for (const [queue, { subscriber }] of workers) {
-    if (!subscriber || all.includes(queue)) continue
-    const names = others.filter(each => topicOf(each) === topicOf(queue)).join(' or ')
-    const message = `if it is a new name for ${names}, the unfinished events stay there`
-    if (names !== '') yield { queue, type: 'note', message, count: 0 }
+function rulesOf(
+  workers: Workers,
+  { timeout = 10_000, strict, otherQueues }: CheckDeployOptions,
+): Rules {
+  const timeoutMs = msOf('timeout', timeout)
+  demand(
+    timeoutMs > 0 && timeoutMs <= maxTimeoutMs,
+    `timeout must be 1 ms to 24 days, got ${timeout}`,
+  )
+  demand(typeof (strict ?? false) === 'boolean', `strict must be true or false, got ${strict}`)
+  const isName = (each: unknown): boolean => typeof each === 'string' || each instanceof RegExp
+  demand(
+    otherQueues === undefined || (Array.isArray(otherQueues) && otherQueues.every(isName)),
+    `otherQueues must be an array of names and regular expressions, got ${otherQueues}`,
+  )
+  const isListed = matcherOf(otherQueues)
+  const hasDefault = [...workers.values()].some(({ defaults }) => defaults.checksAllQueues)
+  return {
+    timeoutMs,
+    isForeign: queue => queue !== '' && !workers.has(queue) && isListed?.(queue) === true,
+    checksAllQueues: strict || otherQueues !== undefined || hasDefault,
   }
-  const message = `other queues are not checked: ${others.join(', ')}`
-  if (others.length > 0) yield { queue: '', type: 'note', message, count: 0 }
+}
+
+/** Without `rules`, it reads for a sample, which a build with further handlers will get. */
+async function* readCluster(
+  core: ClientCore,
+  workers: Workers,
+  rules?: Rules,
+): AsyncGenerator<Line> {
+  for (const [queue, { kinds }] of workers) {
+    const wants = (name: string): boolean => rules === undefined || kinds.has(name)
+    for await (const entry of readWork(core, queue, { eventOf, wants })) yield { queue, ...entry }
+  }
+  yield* readOtherQueues(core, workers, rules?.isForeign)
+}
+
+function addRemark(
+  findings: Findings,
+  line: Extract<Line, { message: string }>,
+  rules: Rules,
+): void {
+  const { queue, type, message, count, other } = line
+  if (other !== undefined && rules.checksAllQueues)
+    findings.add(other, [count > 0 ? 'held' : 'unchecked', message], count)
+  else findings.add(queue, [type, message], count)
+  if (message === omitsSimilar) findings.addPartial(queue, message, count)
+  if (other || type === 'unchecked' || message === omitsSimilar) findings.counts.unread += count
 }
 
 async function checkAll(
@@ -94,7 +138,7 @@ async function checkAll(
   workers: Workers,
   lines: AsyncIterable<Line>,
   findings: Findings,
-  timeoutMs: number,
+  rules: Rules,
 ): Promise<void> {
   const [checks, unseen] = [new Map<string, QueueCheck>(), new Set(workers.keys())]
   const errors: unknown[] = []
@@ -104,14 +148,18 @@ async function checkAll(
       onEnd = resolve
     })
   try {
-    for await (const line of lines) {
-      const { queue } = line
+    for await (const given of lines) {
+      const { queue } = given
       const [code, check] = [workers.get(queue), checks.get(queue)]
+      const isDue = given.type === 'passedOver' && code?.kinds.has(given.event.job.name)
+      const line: Line = isDue ? { ...given.event, queue } : given
+      const other = 'other' in line ? line.other : undefined
+      if (rules.isForeign(other ?? queue) || workers.has(other ?? '')) continue
       unseen.delete(queue)
-      if (line.type === 'job') findings.countJob()
-      if ('message' in line) findings.add(queue, [line.type, line.message], line.count)
+      if (line.type === 'job') findings.counts.read += 1
+      if ('message' in line) addRemark(findings, line, rules)
       else if (line.type === 'queue' && code)
-        checks.set(queue, new QueueCheck(core, code, line, findings, timeoutMs))
+        checks.set(queue, new QueueCheck(core, code, line, findings, rules.timeoutMs))
       else if (check !== undefined) {
         const own = weightOf(line)
         weight += own

@@ -7,46 +7,69 @@ import type { CheckDeployOptions, DeployFinding, DeployReport } from './types.ts
 const limits = { messagesPerOutcome: 200, messageLength: 500, ids: 10 }
 const bar = { width: 30, everyJobs: 500 }
 
+type Counted = DeployFinding & { count: number; ids: string[] }
+/** By outcome and queue, and then by message. */
+type Groups = Map<string, Map<string, Counted>>
+
 export class Findings {
-  /** By outcome and queue, and then by message. */
-  readonly #all = new Map<string, Map<string, DeployFinding & { count: number; ids: string[] }>>()
-  readonly #onJob: CheckDeployOptions['onJob']
-  #jobs = 0
+  /** The jobs and events by how far they were checked, and the work that was not even read. */
+  readonly counts = { read: 0, inPart: 0, unchecked: 0, unread: 0 }
+  readonly #all: Groups = new Map()
+  readonly #partial: Groups = new Map()
+  readonly #options: CheckDeployOptions
 
-  constructor(onJob: CheckDeployOptions['onJob']) {
-    this.#onJob = onJob
-  }
-
-  countJob(): void {
-    this.#jobs += 1
+  constructor(options: CheckDeployOptions) {
+    this.#options = options
   }
 
   /** `subject` is one id, or a number of jobs. */
-  add(queue: string, [outcome, text]: Forecast, subject: string | number = 0): void {
-    const group = this.#all.get(`${outcome} ${queue}`) ?? new Map()
-    let message = text.slice(0, limits.messageLength)
-    if (!group.has(message) && group.size >= limits.messagesPerOutcome) message = 'further causes'
-    const finding = group.get(message) ?? { queue, outcome, message, count: 0, ids: [] }
-    this.#all.set(`${outcome} ${queue}`, group.set(message, finding))
-    finding.count += typeof subject === 'number' ? subject : 1
-    if (typeof subject === 'number') return
-    if (finding.ids.length < limits.ids) finding.ids.push(subject)
-    this.#onJob?.(subject, finding)
+  add(queue: string, forecast: Forecast, subject: string | number = 0): void {
+    const finding = addTo(this.#all, queue, forecast, subject)
+    if (typeof subject === 'string') this.#options.onJob?.(subject, finding)
+  }
+
+  addPartial(queue: string, reason: string, subject: string | number): void {
+    addTo(this.#partial, queue, ['unchecked', reason], subject)
+    if (this.#options.strict) this.add(queue, ['unchecked', reason], subject)
   }
 
   report(): DeployReport {
-    const findings = [...this.#all.values()].flatMap(group => [...group.values()])
+    const listOf = (groups: Groups): Counted[] =>
+      [...groups.values()].flatMap(group => [...group.values()])
+    const [findings, partlyChecked] = [listOf(this.#all), listOf(this.#partial)]
     const width = Math.max(0, ...findings.map(({ queue }) => queue.length))
-    const lines = findings.map(({ queue, outcome, message, count, ids }) => {
-      const examples =
-        ids.length > 0 ? ` (${ids.slice(0, 3).join(', ')}${count > 3 ? ', …' : ''})` : ''
-      const what = count > 0 ? `${outcome} (${count})` : outcome
-      // Ids and errors are users' text, which must not control a terminal.
-      return `${queue.padEnd(width)}  ${what}: ${message}${examples}`.replace(/\p{Cc}+/gu, ' ')
-    })
-    const text = [...lines, `jobs and events read: ${this.#jobs}`].join('\n')
-    return { jobs: this.#jobs, findings, text }
+    const lines = findings.map(each => lineOf(`${each.queue.padEnd(width)}  ${each.outcome}`, each))
+    for (const each of this.#options.strict ? [] : partlyChecked)
+      lines.push(lineOf(`checked only in part: ${each.queue}`, each))
+    const { read, inPart, unchecked, unread } = this.counts
+    let summary = `jobs and events read: ${read}`
+    if (inPart + unchecked > 0)
+      summary += ` (${read - inPart - unchecked} checked, ${inPart} only in part, ${unchecked} unchecked)`
+    if (unread > 0) summary += `; not read: ${unread}`
+    return { jobs: read, findings, partlyChecked, text: [...lines, summary].join('\n') }
   }
+}
+
+function addTo(
+  groups: Groups,
+  queue: string,
+  [outcome, text]: Forecast,
+  subject: string | number,
+): Counted {
+  const group = groups.get(`${outcome} ${queue}`) ?? new Map()
+  let message = text.slice(0, limits.messageLength)
+  if (!group.has(message) && group.size >= limits.messagesPerOutcome) message = 'further causes'
+  const finding = group.get(message) ?? { queue, outcome, message, count: 0, ids: [] }
+  groups.set(`${outcome} ${queue}`, group.set(message, finding))
+  finding.count += typeof subject === 'number' ? subject : 1
+  if (typeof subject === 'string' && finding.ids.length < limits.ids) finding.ids.push(subject)
+  return finding
+}
+
+function lineOf(head: string, { message, count, ids }: DeployFinding): string {
+  const examples = ids.length > 0 ? ` (${ids.slice(0, 3).join(', ')}${count > 3 ? ', …' : ''})` : ''
+  // Ids and errors are users' text, which must not control a terminal.
+  return `${head}${count > 0 ? ` (${count})` : ''}: ${message}${examples}`.replace(/\p{Cc}+/gu, ' ')
 }
 
 /** Passes the entries on, with a bar on a terminal. */

@@ -26,6 +26,7 @@ export class QueueCheck {
   readonly #code: WorkerCode
   readonly #queue: StoredQueue
   readonly #runs: DryRuns
+  readonly #findings: Findings
   readonly #add: (forecast: Forecast | undefined, subject?: string | number) => void
   /** As they are once the deploy has ended. Undefined for a queue. */
   readonly #subscribers: Subscribers | undefined
@@ -43,6 +44,7 @@ export class QueueCheck {
     const hasLevel = queue.level >= levels.deploys
     this.#code = code
     this.#queue = queue
+    this.#findings = findings
     this.#runs = new DryRuns(core, code, queue, timeoutMs)
     this.#add = (forecast, subject) => forecast && findings.add(target.name, forecast, subject)
     const deliversLate = hasLevel && subscriber?.deliversLate
@@ -54,13 +56,41 @@ export class QueueCheck {
   }
 
   async take(entry: Entry): Promise<void> {
-    if (entry.type === 'state')
-      this.#add(await this.#runs.forecastState(entry.key, entry.value), entry.key)
-    else if (entry.type === 'scheduler') await this.#takeScheduler(entry.scheduler)
+    if (entry.type === 'state') {
+      const gap = this.#code.values.state?.validates ? undefined : 'the state has no schema'
+      this.#conclude(entry.key, await this.#runs.forecastState(entry.key, entry.value), gap)
+    } else if (entry.type === 'scheduler') await this.#takeScheduler(entry.scheduler)
     else if (entry.type === 'job') {
-      const forecast = (await this.#forecast(entry)) ?? (await this.#runs.forecastSignals(entry))
-      this.#add(forecast ?? this.#unreadSignals(entry), entry.job.id)
+      const forecast =
+        (await this.#forecast(entry)) ??
+        (await this.#runs.forecastSignals(entry)) ??
+        (await this.#runs.forecastUndos(entry)) ??
+        this.#unreadSignals(entry)
+      const gap = this.#gapIn(entry)
+      if (forecast?.[0] === 'unchecked') this.#findings.counts.unchecked += 1
+      if (forecast === undefined && gap !== undefined) this.#findings.counts.inPart += 1
+      this.#conclude(entry.job.id, forecast, gap)
     }
+  }
+
+  #conclude(id: string, forecast: Forecast | undefined, gap: string | undefined): void {
+    if (forecast !== undefined) this.#add(forecast, id)
+    else if (gap !== undefined) this.#findings.addPartial(this.#code.target.name, gap, id)
+  }
+
+  /** Why a dry run cannot show that the build understands all that the job has stored. */
+  #gapIn({ job, signals = [], undos }: StoredJob): string | undefined {
+    const name = job.name || (this.#subscribers?.unnamed ?? '')
+    const kind = this.#code.kinds.get(name)
+    const unvalidated = signals.filter(([signal]) => !kind?.signals.get(signal)?.validates)
+    const gaps = [
+      job.data && !kind?.data.validates && 'its data has no schema',
+      ...new Set(unvalidated.map(([signal]) => `its signal ${signal} has no schema`)),
+      job.hasDependencies && 'the results of its dependencies are not read',
+      job.steps && 'its remaining steps and undos may misread the stored results',
+      job.steps && !job.undo && !undos && 'reading its undos needs brokers and samples of 0.8.0',
+    ].filter(Boolean)
+    return gaps.length > 0 ? `"${name}": ${gaps.join('; ')}` : undefined
   }
 
   /** Call after the last entry. */
@@ -81,12 +111,18 @@ export class QueueCheck {
     for (const { name, count } of notices?.passedOver?.names ?? []) {
       const what = `the passed-over events "${name}"`
       others -= count
-      if (code.kinds.has(name)) this.#add(['unchecked', `${what} are not read`], count)
-      else if (code.subscriber?.skips?.includes(name))
+      if (code.kinds.has(name)) {
+        const fate = this.#subscribers?.current[0]?.deliversLate
+          ? 'be delivered'
+          : 'wait for an operator'
+        const unread: Forecast = ['unchecked', `reading ${what} needs brokers and samples of 0.8.0`]
+        this.#add(queue.hasPassedOver ? ['change', `${what} would ${fate}`] : unread, count)
+      } else if (code.subscriber?.skips?.includes(name))
         this.#add(['change', `${what} would be forgotten`], count)
       else this.#add(['note', `${what} would still have no handler`], count)
     }
-    if (others > 0) this.#add(['unchecked', 'further passed-over events are not read'], others)
+    if (others > 0 && !queue.hasPassedOver)
+      this.#add(['unchecked', 'further passed-over events are not read'], others)
   }
 
   get #lacksState(): boolean {
@@ -98,8 +134,9 @@ export class QueueCheck {
     if (isDeclared || this.#code.schedulers?.has(id)) this.#schedulers.set(id, scheduler)
     if (isDeclared) return
     const job = { ...scheduler, timestamp, attemptsMade: 0 }
-    const forecast = await this.#forecast({ type: 'job', status: 'delayed', job })
-    this.#add(forecast && [forecast[0], `the jobs of a scheduler: ${forecast[1]}`], id)
+    const entry: StoredJob = { type: 'job', status: 'delayed', job }
+    const [found, gap] = [await this.#forecast(entry), this.#gapIn(entry)]
+    this.#conclude(id, found && [found[0], `the jobs of a scheduler: ${found[1]}`], gap)
   }
 
   async #forecast(stored: StoredJob): Promise<Forecast | undefined> {

@@ -11,6 +11,7 @@ import type { Entry } from '@klamm/client/internal/deploy-check'
 
 export type Line = Entry & { readonly queue: string }
 
+export const omitsSimilar = 'the sample omits similar work'
 const header = { format: 'klamm-deploy-sample', version: 1 }
 /** A line holds the largest job with all its steps. The paths bound the memory for one queue. */
 const limits = { lineLength: 64 * 1024 * 1024, paths: 10_000, depth: 4, chunkBytes: 64 * 1024 }
@@ -32,8 +33,7 @@ export async function* sampled(all: AsyncIterable<Line>, perPath: number): Async
     }
   }
   for (const [queue, { alike, other }] of queues) {
-    if (alike > 0)
-      yield { queue, type: 'note', count: alike, message: 'the sample omits similar work' }
+    if (alike > 0) yield { queue, type: 'note', count: alike, message: omitsSimilar }
     if (other > 0)
       yield { queue, type: 'unchecked', count: other, message: 'the sample omits further paths' }
   }
@@ -43,6 +43,7 @@ function pathOf(line: Line): string | undefined {
   const hashOf = (...parts: unknown[]): string =>
     createHash('sha256').update(JSON.stringify(parts)).digest('base64')
   if (line.type === 'state') return hashOf(shapeIn(line.value))
+  if (line.type === 'passedOver') return hashOf(pathOf({ ...line.event, queue: line.queue }))
   if (line.type !== 'job') return undefined
   const { name, rules, replay, undo, data, steps = [] } = line.job
   const path = steps.map(step => [
@@ -54,7 +55,17 @@ function pathOf(line: Line): string | undefined {
   ])
   const version = line.minVersion ?? rules?.version
   const signals = line.signals?.map(([signal, value]) => [signal, shapeIn(value)])
-  return hashOf(name, signals, line.status, !line.error, version, replay, undo, shapeIn(data), path)
+  return hashOf(
+    name,
+    signals,
+    line.status,
+    !line.error,
+    version,
+    replay,
+    undo ?? line.undos,
+    shapeIn(data),
+    path,
+  )
 }
 
 function shapeIn(base64: string | null | undefined): unknown {

@@ -24,6 +24,13 @@ export type DeployBuild = readonly (readonly [
 export interface CheckDeployOptions {
   /** A client of the cluster, or a file of `saveDeploySample`. */
   readonly against: Kafka | string | URL
+  /** Fails for work that can be checked only in part, and for queues outside the build. */
+  readonly strict?: boolean | undefined
+  /**
+   * The queues and subscriptions (`topic:name`) of other services. With this option, `strict` or
+   * `defaults: '0.8'`, work in any further queue outside the build fails the check.
+   */
+  readonly otherQueues?: readonly (string | RegExp)[] | undefined
   /** Returns true for a finding that must not fail the check. It stays in the report. */
   readonly allow?: ((finding: DeployFinding) => boolean) | undefined
   /** Called for each job or event of a finding, because the report has only their first ids. */
@@ -60,6 +67,8 @@ export interface DeployReport {
   /** The number of jobs and events that were read. */
   readonly jobs: number
   readonly findings: readonly DeployFinding[]
-  /** A line for each finding. */
+  /** The work that has no finding, but was checked only in part. `strict` adds it to `findings`. */
+  readonly partlyChecked: readonly DeployFinding[]
+  /** A line for each entry of both lists, and a summary. */
   readonly text: string
 }

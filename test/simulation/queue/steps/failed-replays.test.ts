@@ -174,3 +174,34 @@ test('at klamm.version 7 the job is held without its error', () =>
     await service.deploy(saga(service))
     expect(service.seen).toEqual(['charge', 'ship'])
   }))
+
+const deleted = (): Promise<never> => Promise.reject(new Error('the account is deleted'))
+
+test.for<[object, object, string]>([
+  [exact, { use: [deleted] }, 'dead'],
+  [exact, { use: [deleted], holdFailedReplays: true }, 'waiting'],
+  [exact, { use: [bug], holdFailedReplays: false }, 'dead'],
+  [newest, { use: [deleted] }, 'waiting'],
+])('with %j and the failing middleware of %j, the job is %s', ([options, worker, state]) =>
+  withBuilds(options, async service => {
+    await begin(service)
+    await service.deploy(saga(service), {}, worker)
+    await service.wake()
+    expect((await service.job())?.state).toBe(state)
+  }),
+)
+
+test('a failed replay is tried again with a back-off, until its outage is over', () =>
+  withBuilds(newest, async service => {
+    const top = vi.fn<() => unknown>(() => Promise.reject(new Error('no database')))
+    await begin(service)
+    await service.deploy(saga(service, { top }))
+    await service.wake()
+    await service.clock.sleep(300_000)
+    // After 3 and 6 minutes.
+    expect(top).toHaveBeenCalledTimes(3 + 2)
+    expect(await service.job()).toMatchObject({ attemptsMade: 0, held: { error: 'no database' } })
+    top.mockReturnValue(undefined)
+    await service.clock.sleep(300_000)
+    expect(service.seen).toEqual(['charge', 'ship'])
+  }))

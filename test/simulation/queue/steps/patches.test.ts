@@ -187,3 +187,52 @@ test.for([true, false])(
     expect(checked).toMatchObject({ steps: ['first', name, 'nap'], undone: [name] })
   },
 )
+
+test.for([true, false])('a new job reports a failure in a step (patch at the top: %s)', isAtTop =>
+  withBuilds(newest, async ({ deploy, add, act, seen }) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    const quote = vi.fn().mockRejectedValueOnce(new Error('down'))
+    await deploy(async step => {
+      if (isAtTop) step.patched('fraud')
+      await step.run('quote', quote).catch(async error => {
+        await act(step, 'report')
+        throw error
+      })
+      if (step.patched('fraud')) await act(step, 'check')
+      await act(step, 'pay')
+    })
+    await add()
+    expect(seen).toEqual(isAtTop ? ['report', 'check', 'pay'] : ['report', 'pay'])
+    const codes = warn.mock.calls.map(([, details]) => details)
+    expect(codes).toEqual(isAtTop ? [] : [{ code: 'KLAMM_PATCH_PLACE' }])
+  }),
+)
+
+test.for(['0.7', '0.8'])(
+  'a wait whose signal is renamed does not expire in silence (%s)',
+  defaults =>
+    withBuilds(
+      { defaults, jobs: { order: { signals: { ok: typed(), approved: typed() } } } },
+      async service => {
+        const { orders, deploy, add, wake, stop, act, seen, job } = service
+        using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+        const code = (name: string, event: string) => async (step: Steps) =>
+          act(step, `${(await step.waitForEvent(name, { event, timeout: 150_000 })) ?? 'expired'}`)
+        const queue = await orders.open()
+        await deploy(code('review', 'ok'))
+        await Promise.all([add(), add('b')])
+        await stop()
+        await queue.signal('b', 'ok', 'early')
+        await deploy(code('review', 'approved'))
+        await queue.signal('a', 'approved', 'late')
+        await wake()
+        if (defaults === '0.7') {
+          expect(warn.mock.lastCall?.[1]).toEqual({ code: 'KLAMM_WAIT_CHANGED' })
+          return expect(seen).toEqual(['early', 'expired'])
+        }
+        expect((await job())?.held?.error).toContain('misses the signal approved')
+        await deploy(code('approval', 'approved'), { removedSteps: ['review'] })
+        expect(seen).toEqual(['early', 'late'])
+      },
+    ),
+)

@@ -114,3 +114,33 @@ test.for([
     expect(seen.slice(-2)).toEqual(['undo charge', code])
   }),
 )
+
+test.for([
+  [{ continueAfterUndo: false }, []],
+  [{ rejectAfterUndo: true }, ['release']],
+  [{ continueAfterUndo: true }, ['paid', 'release']],
+] as const)('with %j, the undo is followed by %j', ([options, after]) =>
+  withBuilds({ attempts: 1 }, async ({ deploy, add, act, seen }) => {
+    const code: Code = async step => {
+      try {
+        await act(step, 'charge')
+        seen.push('paid')
+        await step.run('ship', fail)
+      } finally {
+        seen.push('release')
+      }
+    }
+    await deploy(code, {}, options)
+    await add()
+    expect(seen).toEqual(['charge', 'paid', 'release', 'undo charge', ...after])
+  }),
+)
+
+test('without an option, code that follows the undos causes a warning', () =>
+  withBuilds({ attempts: 1 }, async ({ deploy, add, act }) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    await deploy(step => act(step, 'reserve a seat').then(() => step.run('ship', fail)))
+    await add()
+    const code = 'KLAMM_CODE_AFTER_UNDO'
+    expect(warn).toHaveBeenCalledWith(expect.stringContaining('reserve a seat'), { code })
+  }))

@@ -25,13 +25,14 @@ import { findState, listStates } from '../state/key-state.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { listed } from '../state/listing.ts'
 import { isDelivered } from '../state/outbox.ts'
+import { periodsOf } from '../state/passed-over.ts'
 import { payloadOf, resultOf } from '../state/payloads.ts'
 import { unreadSignals } from '../state/signal-rows.ts'
 import { isHeld } from '../state/states.ts'
 import { readStatistics } from '../state/statistics.ts'
 import { maxNamedWaits, openWaits, stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
-import { describeUndo, isUndoing } from '../state/undo-rows.ts'
+import { describeUndo, isUndoing, pendingUndos } from '../state/undo-rows.ts'
 import { connectedVersion, jobsAbove, rowUpTo } from '../state/versions.ts'
 import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
@@ -121,6 +122,8 @@ const answerers: {
   },
   state: (store, { key }) => findState(store, key),
   states: listStates,
+  passedRanges: (store, query) =>
+    periodsOf(store).find(({ number }) => number > query.after) ?? null,
   declarations: declarationsOf,
   // A queue of that kind answers the query, and the API refuses it for others.
   bullmq: () => [],
@@ -293,7 +296,11 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     log: all<[number, string]>('log', 'log'),
     steps: has('steps') ? stepsOf(store, job) : undefined,
     ...(has('replay') && {
-      replay: { isExact: extras?.replay !== undefined, signals: unreadSignals(store, job) },
+      replay: {
+        isExact: extras?.replay !== undefined,
+        signals: unreadSignals(store, job),
+        undos: pendingUndos(store, job).map(undo => undo.name),
+      },
     }),
     ...(has('enqueued') && { enqueued: rows.read<RelatedJob[]>(detailKey(number, 'enqueued')) }),
     dependencies: has('dependencies') ? briefDependencies(store, job) : undefined,

@@ -14,6 +14,7 @@ import {
 } from '../../queue/common/limits.ts'
 import { handleOnly, whenClosed } from '../../queue/definitions/definitions.ts'
 import { checkLabel } from '../../queue/options/options.ts'
+import { replaySwitchesOf } from '../../queue/options/replay-options.ts'
 import type { Declared } from '../../queue/setup/subscriptions.ts'
 import type { Job, WorkerOptions } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'
@@ -152,7 +153,7 @@ function checkWorkerOptions(
   checkInteger('timeout', timeout, 1, maxTimerMs)
   checkInteger('completionDelay', completionDelay, 0, confirmationWaitMs)
   checkOneOf('stopBetweenSteps', stopBetweenSteps, [true, false])
-  checkOneOf('rejectAfterUndo', given.rejectAfterUndo, [true, false])
+  replaySwitchesOf(given)
   if (name !== undefined) checkLabel('the name of a worker', name)
   if (isModule(handlers) && (options.use !== undefined || options.errors !== undefined))
     throw invalid('use and errors cannot be sent to a thread; pass them to threadHandler')

@@ -12,7 +12,7 @@ import type { Store } from '../store/store.ts'
 import type { JobScheduler, JobTemplate, RepeatOptions } from '../types/types.ts'
 
 export function schedulerDefinitionOf<Data>(
-  { context, format }: Store<Data, unknown>,
+  { context, format }: Pick<Store<Data, unknown>, 'context' | 'format'>,
   id: string,
   { pattern, every, tz, missed = 'once', overlap }: RepeatOptions,
   { name = id, data, opts = {} }: JobTemplate<Data>,

@@ -68,6 +68,8 @@ export interface KeptValidation {
 export interface Validations {
   /** Those of the job's earlier runs. */
   readonly stored: readonly KeptValidation[]
+  /** For a dry run, which cannot read those: each value counts as accepted by an earlier run. */
+  readonly assumesAccepted?: boolean
   /** The function is called only if the job may run again. */
   add(validation: () => KeptValidation): void
   /** Stores the added ones now, if possible. Rejects if the run has lost its job meanwhile. */

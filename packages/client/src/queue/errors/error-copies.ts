@@ -101,6 +101,19 @@ export class ErrorCopier {
     return copy === undefined ? ['undefined'] : copy
   }
 
+  /** The own properties that are objects. `details` are meant for a caller, so they keep texts. */
+  objectsOf(error: Error): Member[] | undefined {
+    const isListed = listedKeysOf(error, this.#list) !== undefined
+    const copies = [...new Set(['details', ...Object.keys(error).slice(0, this.#limits.members)])]
+      .filter(key => key !== 'cause' && key !== 'errors')
+      .flatMap(key => {
+        const value = attempt(() => Reflect.get(error, key))
+        const place = { path: '', key: '', depth: 0, keepsTexts: isListed || key === 'details' }
+        return typeof value === 'object' && value !== null ? this.#members(error, [key], place) : []
+      })
+    return copies.length > 0 ? copies : undefined
+  }
+
   /** Undefined if the value is omitted. Any getter or proxy may throw. */
   #read(get: () => unknown, place: Place): Copy | undefined {
     const copy = attempt(() => this.#value(get(), place))
@@ -189,11 +202,18 @@ export class ErrorCopier {
   }
 }
 
+/** For the error that ends a job, which its waiters and its parent get. */
+export function fieldsWithObjects(thrown: unknown, list: ErrorList = {}): ErrorFields {
+  const limits = { depth: 5, textLength: 300, members: 50, objects: 50, errors: 2, frames: 0 }
+  return errorFields(thrown, list, error => new ErrorCopier(list, limits).objectsOf(error))
+}
+
 /** For the error of a child job, which is stored as `ErrorFields`. */
 export function copyOfFields(fields: ErrorFields | string): Copy {
   if (typeof fields === 'string') return fields
   const { name, message, properties, cause, errors } = fields
   const members = Object.entries(properties).map(([key, value]): Member => [key, value, true])
+  members.push(...((fields.objects ?? []) as Member[]))
   members.push(['name', name, false], ['message', message, false])
   if (cause !== undefined) members.push(['cause', copyOfFields(cause), false])
   const base = baseOf(fields)

@@ -18,6 +18,8 @@ export interface ErrorFields {
    * Own properties with simple values, such as `code`. Objects are left out: they can hold secrets.
    */
   readonly properties: Readonly<Record<string, string | number | boolean | null>>
+  /** Only from `fieldsWithObjects`: the copies of its other properties, each after its key. */
+  readonly objects?: readonly (readonly [key: string, ...copy: unknown[]])[] | undefined
   readonly cause: ErrorFields | string | undefined
   /** The inner errors of an AggregateError. */
   readonly errors: readonly (ErrorFields | string)[] | undefined
@@ -46,6 +48,7 @@ const detailKey = /^(?:code|type|kind|status|constraint|schema|table|column|rout
 const oversize = new WeakSet<Error>()
 /** For the errors from a thread, whose classes only that thread has. */
 const keysOfCopies = new WeakMap<Error, readonly string[]>()
+const objectsOfCopies = new WeakMap<Error, ErrorFields['objects']>()
 const [maxKeys, maxPrototypes] = [8, 32]
 
 /**
@@ -81,8 +84,10 @@ export function asError(thrown: unknown): Error {
   return error
 }
 
-export function errorFields(thrown: unknown, list?: ErrorList): ErrorFields {
-  return fieldsWith(thrown, propertiesOf, list)
+type ObjectsOf = (error: Error) => ErrorFields['objects']
+
+export function errorFields(thrown: unknown, list?: ErrorList, objectsOf?: ObjectsOf): ErrorFields {
+  return fieldsWith(thrown, propertiesOf, list, objectsOf)
 }
 
 /** With more properties than a dead letter shows, for a handler that may branch on any of them. */
@@ -90,7 +95,12 @@ export function detailedErrorFields(thrown: unknown): ErrorFields {
   return fieldsWith(thrown, error => ({ ...propertiesOf(error), ...detailsOf(error) }))
 }
 
-function fieldsWith(thrown: unknown, select: typeof propertiesOf, list?: ErrorList): ErrorFields {
+function fieldsWith(
+  thrown: unknown,
+  select: typeof propertiesOf,
+  list?: ErrorList,
+  objectsOf?: ObjectsOf,
+): ErrorFields {
   const seen = new Set<unknown>()
   const inner = (value: unknown): ErrorFields | string => {
     if (!isError(value))
@@ -111,6 +121,7 @@ function fieldsWith(thrown: unknown, select: typeof propertiesOf, list?: ErrorLi
       message: textAt(error, 'message', limits.message),
       frames: framesOf(error),
       properties: attempt(() => select(error)) ?? {},
+      ...(objectsOf && { objects: objectsOfCopies.get(error) ?? attempt(() => objectsOf(error)) }),
       cause: cause === undefined ? undefined : inner(cause),
       errors: errors?.map(inner),
       classes: attempt(() => classNamesOf(error)),
@@ -127,6 +138,7 @@ export function errorWith({
   message,
   frames,
   properties,
+  objects,
   cause,
   errors,
   classes,
@@ -146,6 +158,7 @@ export function errorWith({
   const stack = [`${name}: ${message}`, ...frames].join('\n')
   if (classes !== undefined) noteClassNames(error, classes)
   if (keys !== undefined) keysOfCopies.set(error, keys)
+  if (objects !== undefined) objectsOfCopies.set(error, objects)
   if (isUnrecoverable) markUnrecoverable(error)
   if (isOversize) oversize.add(error)
   return Object.assign(error, properties, { name, stack })

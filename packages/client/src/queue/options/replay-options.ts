@@ -18,6 +18,7 @@ export interface ReplayLink {
   readonly holdsProgrammingErrors?: boolean | undefined
   readonly alwaysPassesContext?: boolean | undefined
   readonly holdsRenamedSteps?: boolean | undefined
+  readonly holdsChangedWaits?: boolean | undefined
   /** For `checkHandler`, which reports a failed replay: that ends the job, and does not hold it. */
   readonly endsFailedReplays?: boolean | undefined
   /** In place of `removedSteps` and `addedSteps`. */
@@ -28,7 +29,21 @@ export interface ReplayLink {
     | undefined
 }
 
-export type ReplaySettings = ReplayOptions & ReplayLink & Pick<WorkerOptions, 'rejectAfterUndo'>
+/** The options of a worker that choose between the behaviours of two releases. */
+export const replaySwitchNames = [
+  'rejectAfterUndo',
+  'continueAfterUndo',
+  'holdFailedReplays',
+] as const
+export type ReplaySwitches = Pick<WorkerOptions, (typeof replaySwitchNames)[number]>
+
+export type ReplaySettings = ReplayOptions & ReplayLink & ReplaySwitches
+
+/** Throws ERR_INVALID_ARGUMENT. */
+export function replaySwitchesOf(options: ReplaySwitches): ReplaySwitches {
+  for (const name of replaySwitchNames) checkOneOf(name, options[name], [true, false])
+  return Object.fromEntries(replaySwitchNames.map(name => [name, options[name]]))
+}
 
 const maxKeyLength = 100
 

@@ -6,23 +6,31 @@ const [maxChildLength, childMessageLength] = [2_000, 500]
 
 /** The error of a dead job, for its parent. It is short, because a parent may have 1,000. */
 export function storeForParent(fields: ErrorFields): string {
+  const textOf = (error: ErrorFields, keeps: KeyFilter): string =>
+    JSON.stringify({ error: short(error, keeps), className: 'Error', isPartial: true })
+  const none: KeyFilter = () => false
+  for (const keeps of [() => true, (key: string) => key === 'details', none]) {
+    const text = textOf(fields, keeps)
+    if (text.length <= maxChildLength) return text
+  }
+  return textOf({ ...fields, properties: codeOf(fields), cause: undefined }, none)
+}
+
+type KeyFilter = (key: string) => boolean
+
+function short(fields: ErrorFields, keepsObject: KeyFilter): ErrorFields {
   // Another build of the parent would not help with its child's schema.
-  const short = ({
-    properties: { isFromSchema: _, ...properties },
-    ...each
-  }: ErrorFields): ErrorFields => ({
-    ...each,
+  const { isFromSchema: _, ...properties } = fields.properties
+  const objects = fields.objects?.filter(([key]) => keepsObject(key))
+  return {
+    ...fields,
     properties,
-    message: each.message.slice(0, childMessageLength),
+    objects: objects?.length ? objects : undefined,
+    message: fields.message.slice(0, childMessageLength),
     frames: [],
-    cause: typeof each.cause === 'object' ? short(each.cause) : each.cause,
+    cause: typeof fields.cause === 'object' ? short(fields.cause, keepsObject) : fields.cause,
     errors: undefined,
-  })
-  const textOf = (error: ErrorFields): string =>
-    JSON.stringify({ error, className: 'Error', isPartial: true })
-  const text = textOf(short(fields))
-  if (text.length <= maxChildLength) return text
-  return textOf(short({ ...fields, properties: codeOf(fields), cause: undefined }))
+  }
 }
 
 export function codeOf({ properties: { code } }: ErrorFields): ErrorFields['properties'] {

@@ -20,7 +20,7 @@ const maxRefusals = 1_000
 export function warnOfProgrammingError(jobName: string, errorName: string): void {
   warnOnce(
     'KLAMM_JOB_NOT_HELD',
-    `a job named ${jobName} has failed with ${errorName} after its stored steps, and outside any ` +
+    `a job named ${jobName} has failed with ${errorName} in a replay, and outside any ` +
       "step; a definition with defaults: '0.7' holds such a job until a deploy corrects its code",
   )
 }

@@ -5,12 +5,14 @@
 import type { Clock } from '@klamm/base/env'
 import type { StepHold } from '@klamm/protocol/job-holds'
 import { formatValue } from '../../option-checks.ts'
+import { warnOnce } from '../../warn-once.ts'
 import { inMs, msOf } from '../common/durations.ts'
 import { onObserved } from '../common/observed.ts'
 import { errorFields, stackText } from '../errors/thrown.ts'
 import { matcherOf, removedWaits } from '../options/replay-options.ts'
 import type { StepOptions, Steps } from '../types/flow-types.ts'
 import type { PatchOptions } from '../types/patch-types.ts'
+import { changeOfWait } from './core/changed-waits.ts'
 import { markerOf } from './core/patches.ts'
 import { RunMachine } from './core/run-machine.ts'
 import { ExactMode } from './exact-mode.ts'
@@ -49,6 +51,7 @@ export class HandlerSteps implements Run {
   #slots: LimiterSlots | undefined
   /** The arguments of `onRunEnd`. */
   #cleanups: (() => unknown)[] | undefined
+  #patchNames: Set<string> | undefined
   #wakesFromMs = Number.NEGATIVE_INFINITY
   /** Set if functions outlast the run. Resolves when they no longer need its resources. */
   #inUse: PromiseWithResolvers<unknown> | undefined
@@ -312,6 +315,11 @@ export class HandlerSteps implements Run {
     if (this.#isRunning()) turns.begun()
     const name = markerOf(patch)
     const branch = machine.patched(name, options)
+    const { missing, mayBeBehind } = machine.replay
+    const isLate = machine.calls.size > 0 && !this.#patchNames?.has(patch)
+    const isDoubtful = isLate && mayBeBehind && missing === undefined && this.undo === undefined
+    if (branch === 'old' && isDoubtful && options.enabled !== false) warnOfLatePatch(patch)
+    this.#patchNames = (this.#patchNames ?? new Set()).add(patch)
     if (machine.unreached === undefined) this.#setUnreached(undefined)
     if (branch === 'store') {
       const gapMs = Math.floor(turns.gapMs) || undefined
@@ -373,6 +381,7 @@ export class HandlerSteps implements Run {
       if (isRepeated) return void earlier.repeatedBy(call)
       throw this.#misuse(`the step name ${name} is used twice in one job`)
     }
+    if (this.#holdsForChangedWait(call)) return
     // A retry of the outer step would be pointless if it got the same failures.
     const stored = machine.replay.begin(name, outer?.isRetry ?? false)
     if (stored !== undefined && stored.kind !== kind) {
@@ -398,6 +407,20 @@ export class HandlerSteps implements Run {
     else if (isNew) call.validate()
   }
 
+  #holdsForChangedWait({ request, name, isInner }: StepCall): boolean {
+    if (request.kind !== 'event' || this.undo !== undefined) return false
+    const { machine, history } = this
+    const stored = machine.replay.peek(name)
+    const wanted = [request.events ?? request.options?.event ?? name].flat()
+    const change = stored && changeOfWait(stored, wanted, machine.replay.passed)
+    if (stored === undefined || change === undefined) return false
+    // A run cannot be held while a step's function is running.
+    const holds = history.holdsChangedWaits === true && history.replay === 'exact' && !isInner
+    if (holds) machine.waitChanged(stored, change)
+    else warnOnce('KLAMM_WAIT_CHANGED', change, wanted.join())
+    return holds
+  }
+
   /** Adds to the request where the handler is; see `StepStart`. */
   #place({ request, outer: running }: StepCall): void {
     // A function may go on after its step has failed, and a replay skips that part too.
@@ -414,6 +437,15 @@ export class HandlerSteps implements Run {
     const around = next === undefined ? undefined : [next, ...rest]
     Object.assign(request, { outer: outer.name, outerAfter, around })
   }
+}
+
+function warnOfLatePatch(patch: string): void {
+  warnOnce(
+    'KLAMM_PATCH_PLACE',
+    `step.patched('${patch}') returns false for a job that may be new, because it has stored steps ` +
+      "after a failure; make that call before the handler's first step",
+    patch,
+  )
 }
 
 /** The call returns at once, so the host cannot check its arguments. */

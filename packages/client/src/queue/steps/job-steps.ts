@@ -19,16 +19,16 @@ import { KafkaError } from '../../errors.ts'
 import type { StoreHost } from '../adding/store-host.ts'
 import { maxTimerMs } from '../common/limits.ts'
 import { hasCode, UnrecoverableError } from '../errors/errors.ts'
-import { type ErrorFields, errorText, isUnrecoverable, stackText } from '../errors/thrown.ts'
-import { matcherOf, type ReplaySettings } from '../options/replay-options.ts'
+import { type ErrorFields, stackText } from '../errors/thrown.ts'
+import type { ReplaySettings } from '../options/replay-options.ts'
 import { warnOfSeconds } from '../options/unit-warnings.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { base64Of } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { QueueReference } from '../types/flow-types.ts'
-import { type FailedRun, holdOfFailure, programmingErrors } from './core/failed-runs.ts'
-import { StepReplay } from './core/step-replay.ts'
+import { holdOfFailure } from './core/failed-runs.ts'
 import { warnOfProgrammingError } from './exact-mode.ts'
+import { failedRunOf, historyOf } from './host/replay-inputs.ts'
 import { type Begun, StepClaim } from './host/step-claim.ts'
 import { StepEnds } from './host/step-ends.ts'
 import { readValue } from './host/step-values.ts'
@@ -124,25 +124,13 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   open(onEnd: (step: JobStep) => void): StepHistory {
     if (this.#onEnd !== ignore) this.output?.restart()
     this.#onEnd = onEnd
-    const { patienceMs = 0, undo, interrupted, passed } = this.held.job
     const format = this.store.format.steps
     const stored = this.#ends.withoutValues
     const steps = this.orFail(() => stored.map(step => format.withThrown(step, this.held.job.id)))
-    const changes = this.#changes
     return {
-      steps,
+      ...historyOf(this.held.job, this.#settings, steps),
       replay: this.replay,
-      removedSteps: changes.removedSteps,
-      addedSteps: changes.addedSteps,
-      holdsProgrammingErrors: this.#settings.holdsProgrammingErrors,
-      alwaysPassesContext: this.#settings.alwaysPassesContext,
-      holdsRenamedSteps: this.#settings.holdsRenamedSteps,
-      rejectAfterUndo: this.#settings.rejectAfterUndo,
-      interrupted,
-      passed,
       hasSerializer: format.serde !== undefined,
-      patienceMs,
-      undo,
       timeoutMs: this.run?.timeoutMs,
     }
   }
@@ -311,8 +299,8 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   hold(hold: StepHold): void {
-    this.heldAt = hold
-    this.run?.hold(this.heldAt)
+    this.heldAt = this.store.context.level.has('deploys') ? hold : { ...hold, error: undefined }
+    this.run?.hold(hold)
   }
 
   setUnreached(step: string | undefined): void {
@@ -321,24 +309,15 @@ export class JobSteps extends StepClaim implements AttemptSteps {
 
   /** The hold that takes the place of the job's end, if the attempt fails with this error. */
   holdFor(fields: ErrorFields): StepHold | undefined {
-    if (this.replay === undefined || this.#settings.endsFailedReplays) return undefined
-    const { steps = [], undo } = this.held.job
-    // A schema, a middleware or a thread may fail before the handler has called any step.
-    const first = undo
-      ? undo[0]
-      : new StepReplay(steps, matcherOf(this.#changes.removedSteps)).missing
-    const run: FailedRun = {
-      unreached: this.#unreached ? this.#unreached.step : first?.name,
-      lastStep: this.#ends.last?.name,
-      undoes: undo !== undefined,
-      cause: this.#causeOf(fields),
-      holdsProgrammingErrors: this.#settings.holdsProgrammingErrors === true,
-      error: errorText(fields),
-    }
+    const [{ job }, settings] = [this.held, this.#settings]
+    if (!this.replay || settings.endsFailedReplays || settings.holdFailedReplays === false)
+      return undefined
+    const place = { unreached: this.#unreached, last: this.#ends.last, verdict: this.verdict }
+    const run = failedRunOf(job, settings, place, fields)
     const hold = holdOfFailure(run)
     // Only a job that has replayed steps can have come from another build.
-    const isAvoidable = steps.length > 0 && holdOfFailure({ ...run, holdsProgrammingErrors: true })
-    if (hold === undefined && isAvoidable) warnOfProgrammingError(this.held.job.name, fields.name)
+    const isAvoidable = job.steps?.length && holdOfFailure({ ...run, holdsProgrammingErrors: true })
+    if (hold === undefined && isAvoidable) warnOfProgrammingError(job.name, fields.name)
     return hold
   }
 
@@ -367,20 +346,6 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   override close(): void {
     this.#waits?.close()
     super.close()
-  }
-
-  get #changes(): ReplaySettings {
-    return this.#settings.changesOf?.(this.held.job.name) ?? this.#settings
-  }
-
-  #causeOf(fields: ErrorFields): FailedRun['cause'] {
-    // A signal or a child's result cannot be read. A step's own failure would have been stored.
-    const isUnreadable = fields.properties.code === 'ERR_SERIALIZATION'
-    if (isUnreadable && this.#ends.last?.failedAt === undefined) return 'schema'
-    if (this.verdict?.isFromStep) return isUnrecoverable(fields) ? 'unrecoverable' : 'other'
-    if (fields.properties.isFromSchema === true) return 'schema'
-    if (isUnrecoverable(fields)) return 'unrecoverable'
-    return programmingErrors.includes(fields.name) ? 'programming' : 'other'
   }
 
   async #backOff(begun: Begun, { delayMs, maxDelayMs }: JobBackoff): Promise<0> {

@@ -156,6 +156,8 @@ export class StepCall implements Call {
 
   /** Gives the handler the stored end. Returns a promise if that takes time. */
   deliver(step: JobStep): Promise<void> | undefined {
+    const withheld = this.#run.host.withhold?.(step, this.request)
+    if (withheld !== undefined) return withheld.then(() => this.#run.machine.ignored())
     if (step.failedAt !== undefined || (this.kind !== 'sleep' && hasEnded(step)))
       return this.#read(step)
     return void this.#resolve(undefined)

@@ -4,6 +4,7 @@
 import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepStart, StepUndo } from '@klamm/protocol/jobs'
 import type { ErrorFields } from '../errors/thrown.ts'
+import type { ReplaySwitches } from '../options/replay-options.ts'
 import type { WritePlace } from '../output/write-place.ts'
 import type { QueueReference, StepOptions, Steps } from '../types/flow-types.ts'
 import type { ErrorList, ReplayOptions } from '../types/replay-types.ts'
@@ -35,16 +36,16 @@ export type StepRequest = StepStart & {
   )
 
 /** What a handler starts with. */
-export interface StepHistory {
+export interface StepHistory extends ReplaySwitches {
   /** The mode of the job's first step, or else that of its worker. */
   readonly replay?: ReplayOptions['replay']
   readonly removedSteps?: ReplayOptions['removedSteps']
   readonly addedSteps?: ReplayOptions['addedSteps']
-  readonly rejectAfterUndo?: boolean | undefined
   /** See the table in `defaults.ts`. */
   readonly holdsProgrammingErrors?: boolean | undefined
   readonly alwaysPassesContext?: boolean | undefined
   readonly holdsRenamedSteps?: boolean | undefined
+  readonly holdsChangedWaits?: boolean | undefined
   /** Without their values. */
   readonly steps: readonly JobStep[]
   /** See `ClaimedJob`. */
@@ -112,6 +113,8 @@ export interface StepHost {
   fail(name: string, failure: FailedTry): Promise<number | undefined>
   /** The value of a step that has ended. Rejects for a child that has failed. */
   read(name: string, queue: QueueReference | undefined): Promise<unknown>
+  /** For a dry run. If this returns a promise, the handler never gets that end. */
+  withhold?(step: JobStep, request: StepRequest): Promise<void> | undefined
   trace<T>(name: string, work: () => Promise<T>): Promise<T>
   /** Starts the waits that have begun, and has their ends reported while the attempt goes on. */
   watch(): void

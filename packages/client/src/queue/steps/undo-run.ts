@@ -8,6 +8,7 @@ import { errorFields, errorText } from '../errors/thrown.ts'
 import { matcherOf } from '../options/replay-options.ts'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
 import { awaitJobHandler } from './await-handler.ts'
+import { sourceOf } from './core/failed-runs.ts'
 import type { Run } from './run-parts.ts'
 import { callStep, runningStep } from './step-function.ts'
 import type { StepRequest } from './step-host.ts'
@@ -89,6 +90,9 @@ export class UndoRun {
     if (history.replay !== 'exact') return false
     if (history.holdsProgrammingErrors) return true
     if (matcherOf(history.removedSteps)?.(name)) return false
+    const error = this.hasThrownOutsideSteps ? errorFields(this.#thrown?.cause) : undefined
+    const isOwn = error && !error.properties.isFromSchema && sourceOf(error.name) === 'application'
+    if (isOwn && !history.holdFailedReplays) return false
     return !this.mayBeUnreachable || machine.unreached !== undefined
   }
 

@@ -1,6 +1,6 @@
 // Translates between the public form of jobs and their form in the job store's requests.
 
-import { Buffer } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import { bytesOfJobData } from '@klamm/protocol'
 import {
   type Base64,
@@ -71,6 +71,11 @@ function backoffIn({ delayMs: delay, maxDelayMs, jitter }: JobBackoff): BackoffO
   return { type: 'exponential', delay, maxDelay: maxDelayMs, jitter }
 }
 
+/** Decoding would give different keys the same replacement characters. */
+function keyText(key: Buffer | null): string | undefined {
+  return key === null || isUtf8(key) ? key?.toString() : binaryKeyPrefix + key.toString('hex')
+}
+
 type RuleFields = Pick<Job, 'key' | 'group' | 'priority' | 'opts' | 'version'>
 
 const withoutRules: RuleFields = { key: undefined, priority: 'normal' }
@@ -118,7 +123,7 @@ export class JobFormat<Data, Result> {
     const { group, priority = 0 } = rules ?? {}
     const { isOrdered, isExpected } = this.#order
     const isBinary = isOrdered === true && group?.startsWith(binaryKeyPrefix)
-    const recordKey = isBinary ? group : bytesOf(payload?.key)?.toString()
+    const recordKey = isBinary ? group : keyText(bytesOf(payload?.key))
     const isKey = isOrdered ?? recordKey === group
     // Code from before the queue was ordered still adds jobs with a group.
     const mayBeGroup = !isExpected && payload !== undefined && recordKey === undefined

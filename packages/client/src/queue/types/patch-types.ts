@@ -16,9 +16,9 @@ export interface PatchOptions {
 
 export type PatchStep = {
   /**
-   * Chooses between the old and the new steps of a handler that has changed. Returns false for a
-   * job that has passed this place without the patch. Any other job gets true, and stores that.
-   * All calls with one name have the same result. Throws inside a step or an undo.
+   * Chooses between the old and the new steps of a handler that has changed. Call it before the
+   * first step: a new job then gets true and stores that, and one that has stored steps without the
+   * patch gets false. All calls with one name agree. Throws inside a step or an undo.
    */
   patched(name: string, options?: PatchOptions): boolean
 }

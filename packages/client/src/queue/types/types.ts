@@ -370,6 +370,16 @@ export interface WorkerOptions {
    */
   readonly rejectAfterUndo?: boolean | undefined
   /**
+   * For jobs without exact replay: whether the handler continues after the undos, to reach its
+   * `finally` blocks. That repeats its code between later steps. Default: true, with a warning.
+   */
+  readonly continueAfterUndo?: boolean | undefined
+  /**
+   * Whether an exact job is held if its replay fails, instead of becoming a dead letter. Default:
+   * true with `defaults: '0.7'`; without it, only for the errors of JavaScript, schemas and Klamm.
+   */
+  readonly holdFailedReplays?: boolean | undefined
+  /**
    * How long a completed job may wait to be stored together with other changes, up to 5 s. More
    * saves CPU time and flushes, but a job that completed this long before a crash may run again.
    * Default: 25 ms; with a `completed` listener, only while the jobs of the queue overlap.

@@ -14,6 +14,7 @@ import { formatValue } from '../../option-checks.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
 import { heldDelayMs } from '../common/limits.ts'
+import { fieldsWithObjects } from '../errors/error-copies.ts'
 import { hasCode, heldError, lockLostError } from '../errors/errors.ts'
 import {
   asError,
@@ -26,17 +27,17 @@ import {
 } from '../errors/thrown.ts'
 import { JobReports } from '../output/job-reports.ts'
 import type { WritePlace } from '../output/write-place.ts'
-import { eventFields, headersField, noHeaders } from '../payloads/job-headers.ts'
 import { storeForParent } from '../steps/child-errors.ts'
 import { JobSteps } from '../steps/job-steps.ts'
 import { withCodeOnly } from '../steps/short-errors.ts'
 import type { JobMethods } from '../steps/step-host.ts'
 import { askedDelayMs } from '../steps/step-requests.ts'
 import type { Answer, HeldJob, Holder } from '../store/claim-session.ts'
-import { base64Of, bytesOf } from '../store/job-format.ts'
+import { base64Of } from '../store/job-format.ts'
 import { isRefusal, refusalError } from '../store/operations.ts'
 import type { Store } from '../store/store.ts'
 import type { Job } from '../types/types.ts'
+import { decodeJob } from './decoded-job.ts'
 import { JobEffects } from './job-effects.ts'
 import { encodeResult, reportedResult } from './job-result.ts'
 import type { RunEnd } from './job-run.ts'
@@ -218,27 +219,8 @@ export class Attempt<Data, Result> implements Holder {
   }
 
   #decode(): Job<Data> {
-    const { store } = this.#context
-    const { job: claimed } = this.held
-    const { id, name, attemptsMade, timestamp } = claimed
-    return {
-      id,
-      name,
-      data: this.held.data
-        ? (this.held.data() as Data)
-        : store.format.data.decode(bytesOf(claimed.data), id),
-      headers: headersField(claimed.headers)?.headers ?? noHeaders,
-      ...eventFields(claimed),
-      ...store.format.ruleFields(claimed.rules, claimed),
-      attemptsMade: claimed.attemptsBefore ?? attemptsMade,
-      isLastAttempt: claimed.isLastAttempt === true,
-      queueName: store.context.name,
-      timestamp,
-      updateProgress: progress => this.#methods.updateProgress(progress),
-      log: text => this.#methods.log(text),
-      write: value => this.#methods.write(value),
-      dependencies: () => this.#methods.dependencies(),
-    }
+    const { format, context } = this.#context.store
+    return decodeJob(format, context.name, this.held, () => this.#methods)
   }
 
   get #reports(): JobReports {
@@ -392,7 +374,9 @@ export class Attempt<Data, Result> implements Holder {
     if (verdict?.isFinal) Reflect.set(this.job ?? {}, 'isLastAttempt', true)
     if (mayDie && level.has('replay')) {
       outcome.thrown = storeForParent(
-        this.#context.store.format.steps.serde ? withCodeOnly(fields) : fields,
+        this.#context.store.format.steps.serde
+          ? withCodeOnly(fields)
+          : fieldsWithObjects(thrown, this.#context.worker.replay.errors),
       )
     }
     this.#send({ claim, is: 'failed', ...outcome }, JSON.stringify(outcome).length)

@@ -29,7 +29,13 @@ import {
 import { hasCode, needsStore } from '../errors/errors.ts'
 import { asError } from '../errors/thrown.ts'
 import { checkLabel, checkNames } from '../options/options.ts'
-import { checkReplayOptions, type ReplayLink, replayLink } from '../options/replay-options.ts'
+import {
+  checkReplayOptions,
+  type ReplayLink,
+  replayLink,
+  replaySwitchesOf,
+  replaySwitchNames,
+} from '../options/replay-options.ts'
 import type { DurationIn } from '../types/duration-types.ts'
 import type { ReplayOptions } from '../types/replay-types.ts'
 import type { JobHandler, WorkerOptions } from '../types/types.ts'
@@ -62,7 +68,7 @@ export const workerOptionNames = [
   'timeout',
   'name',
   'stopBetweenSteps',
-  'rejectAfterUndo',
+  ...replaySwitchNames,
   'completionDelay',
 ]
 
@@ -107,8 +113,8 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
     if (name !== undefined) checkLabel('the name of a worker', name)
     checkReplayOptions(options)
-    const { replay, removedSteps, addedSteps, errors, completionDelay, rejectAfterUndo } = options
-    checkOneOf('rejectAfterUndo', rejectAfterUndo, [true, false])
+    const { replay, removedSteps, addedSteps, errors, completionDelay } = options
+    const switches = replaySwitchesOf(options)
     if (completionDelay !== undefined)
       checkInteger('completionDelay', completionDelay, 0, confirmationWaitMs)
     if (errors !== undefined && typeof handler !== 'function') {
@@ -144,7 +150,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       timeoutMs,
       stopsBetweenSteps: stopBetweenSteps,
       completionDelayMs: completionDelay,
-      replay: { replay, removedSteps, addedSteps, errors, rejectAfterUndo, ...options[replayLink] },
+      replay: { replay, removedSteps, addedSteps, errors, ...switches, ...options[replayLink] },
       events,
       warnings: new JobWarnings(core, queueName, () => !!this.#listeners.get('failed')?.size),
       onError,

@@ -391,6 +391,7 @@ export const queryShapeWith = (
     delivered: { sequence: counter },
     keptIn: { partitions: counter },
     retriesReported: {},
+    passedRanges: { after: integer(0, Number.MAX_SAFE_INTEGER) },
     purge,
     purged: purge,
     links: {},

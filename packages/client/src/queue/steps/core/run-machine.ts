@@ -4,7 +4,7 @@
 // (docs/internals/design/steps.md#the-engine).
 
 import { assert } from '@klamm/base/assert'
-import type { StepHold } from '@klamm/protocol/job-holds'
+import { holdErrorLength, type StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
 import { type Branch, isMarker, Patches, type PatchRules } from './patches.ts'
 import { besideFailures, followersOf, mayReplace } from './renamed-steps.ts'
@@ -96,6 +96,7 @@ export class RunMachine<C extends Call> {
   /** The names that the handler has called, and that are not in `#calls`. */
   #otherNames: Set<string> | undefined
   #hasRenamed = false
+  #changedWait: StepHold | undefined
   /** The deferred calls that have no row, and the position of each. */
   #newCalls: Map<C, number> | undefined
 
@@ -168,6 +169,15 @@ export class RunMachine<C extends Call> {
   mismatched(stored: JobStep): void {
     this.replay.putBack(stored)
     if (!this.#isRemoved?.(stored.name)) this.#mismatched ??= stored.name
+  }
+
+  /** The handler's call gets no answer, and the stored wait stays missing, which holds the job. */
+  waitChanged(stored: JobStep, change: string): void {
+    const error = change.slice(0, holdErrorLength).toWellFormed()
+    this.#changedWait ??= { step: stored.name, reason: 'missing', error }
+    this.#hasRenamed = true
+    this.replay.expect([stored])
+    this.ignored()
   }
 
   /** Whether the promise of such a call may settle now. */
@@ -400,6 +410,7 @@ export class RunMachine<C extends Call> {
     assert(missing !== undefined, 'only a blocked run times out')
     assert(this.#waiting.size === 0 || this.#hasRenamed, 'a run that is held has started no wait')
     if (this.isBusy) return undefined
+    if (this.#changedWait !== undefined) return this.#changedWait
     const newStep = this.#addedStep
     const stored = this.replay.missing
     // It may follow the step that is being retried, and no new step stands in its place.

@@ -88,6 +88,11 @@ export class StepReplay<Call> {
     return this.#stored.has(name)
   }
 
+  /** What `begin` would return. */
+  peek(name: string): JobStep | undefined {
+    return this.#stored.get(name)?.at(-1)
+  }
+
   /** What is stored for the step that the handler begins. */
   begin(name: string, skipsFailures: boolean): JobStep | undefined {
     const steps = this.#stored.get(name)

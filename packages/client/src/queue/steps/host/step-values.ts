@@ -1,7 +1,7 @@
 // Decodes the value of a step that has ended.
 
 import { present } from '@klamm/base'
-import type { JobStep } from '@klamm/protocol/jobs'
+import type { JobAddress, JobStep } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../../errors.ts'
 import { whenPrepared } from '../../backend/preparing.ts'
 import { queueNameOf } from '../../common/topics.ts'
@@ -9,6 +9,14 @@ import { hasCode } from '../../errors/errors.ts'
 import { bytesOf } from '../../store/job-format.ts'
 import type { QueueReference } from '../../types/flow-types.ts'
 import type { StepClaim } from './step-claim.ts'
+
+export function childError({ id, topic }: JobAddress, error: string): KafkaError {
+  return new KafkaError(
+    'ERR_JOB_FAILED',
+    `job ${id} in queue ${queueNameOf(topic)} failed: ${error}`,
+  )
+}
+
 export async function readValue(
   claim: StepClaim,
   step: JobStep | undefined,
@@ -16,10 +24,7 @@ export async function readValue(
 ): Promise<unknown> {
   const { id } = claim.held.job
   const { name, kind, value, error, child } = present(step, 'a step ends before it is read')
-  if (error !== undefined && child !== undefined) {
-    const message = `job ${child.id} in queue ${queueNameOf(child.topic)} failed: ${error}`
-    throw new KafkaError('ERR_JOB_FAILED', message)
-  }
+  if (error !== undefined && child !== undefined) throw childError(child, error)
   if (value === undefined) return undefined
   // A timeout is undefined, so a signal without a value is not.
   if (kind === 'event' && value === '') return true

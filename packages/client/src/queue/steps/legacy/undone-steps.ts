@@ -2,6 +2,7 @@
 // rejects, and leaves its `finally` blocks. Job threads import this file.
 
 import type { JobStep } from '@klamm/protocol/jobs'
+import { warnOnce } from '../../../warn-once.ts'
 import { isMarker } from '../core/patches.ts'
 import { rankOf } from '../core/step-replay.ts'
 import { resultOf } from '../invocations.ts'
@@ -43,6 +44,7 @@ export class UndoneSteps {
   /** Call before the run ends, because a thread cannot read a value after that. */
   async readResults(): Promise<void> {
     const { history, machine, host } = this.#run
+    if (history.continueAfterUndo === false) return
     // The code after a later end may be the job's last effect, which must not follow its undos.
     const passed = Math.max(history.passed ?? 0, ...history.steps.map(({ after = 0 }) => after))
     const due = history.steps
@@ -95,10 +97,22 @@ export class UndoneSteps {
     this.#kept = this.#kept.filter(each => each !== kept)
     this.#results.pop()
     this.#hasContinued = true
+    if (this.#run.history.continueAfterUndo === undefined) warnOfContinuing(kept[0].name)
     noteSettled()
     kept[1].resolve(value)
     this.#deliverSoon()
   }
+}
+
+/** Once for each step, apart from the ids and indexes in its name. */
+function warnOfContinuing(step: string): void {
+  warnOnce(
+    'KLAMM_CODE_AFTER_UNDO',
+    `the code after the step ${step} runs again after its job's undos, and may overwrite their ` +
+      'effects. Move its writes into steps, or set the worker option continueAfterUndo: false and ' +
+      'replace finally with step.onRunEnd. With continueAfterUndo: true, this warning is not given',
+    step.replace(/\S*\d\S*/g, ''),
+  )
 }
 
 function hasSucceeded({ endedAt, error }: JobStep): boolean {

@@ -16,6 +16,7 @@ import {
   runLink,
   threadLink,
 } from '../../definitions/definitions.ts'
+import { fieldsWithObjects } from '../../errors/error-copies.ts'
 import { asError, type ErrorFields, errorFields, errorWith } from '../../errors/thrown.ts'
 import {
   checkReplayOptions,
@@ -216,7 +217,7 @@ export async function run(task: ThreadTask): Promise<void> {
     type = 'uncopyable'
     post({ ...end, isBroken: uncaught > 0 })
   } catch (error) {
-    post({ type, error: errorFields(error, loaded?.errors), isBroken: uncaught > 0 })
+    post({ type, error: fieldsWithObjects(error, loaded?.errors), isBroken: uncaught > 0 })
   }
   if (uncaught > 0) await new Promise(() => {})
   process.off('uncaughtException', onUncaught).off('exit', onExit)

@@ -1,0 +1,70 @@
+// What a host of steps derives from a stored job and its worker's settings. A dry run of
+// `checkDeploy` uses the same functions, so that it decides as a worker does.
+
+import type { ClaimedJob, JobStep } from '@klamm/protocol/jobs'
+import { type ErrorFields, errorText, isUnrecoverable } from '../../errors/thrown.ts'
+import { matcherOf, type ReplaySettings } from '../../options/replay-options.ts'
+import { type FailedRun, sourceOf } from '../core/failed-runs.ts'
+import { StepReplay } from '../core/step-replay.ts'
+import type { StepHistory, Verdict } from '../step-host.ts'
+
+type Job = Omit<ClaimedJob, 'claim' | 'data'>
+
+/** How far a run has got. */
+export interface RunPlace {
+  /** The argument of `setUnreached`. Undefined until the run has reported it. */
+  unreached: { readonly step: string | undefined } | undefined
+  /** The step that has ended last, apart from failures. */
+  last: JobStep | undefined
+  verdict: Verdict | undefined
+}
+
+export function historyOf(
+  job: Job,
+  settings: ReplaySettings,
+  steps: readonly JobStep[],
+): StepHistory {
+  const { replay, patienceMs = 0, undo, interrupted, passed } = job
+  // Functions and classes cannot be sent to a thread.
+  const { changesOf: _changesOf, values: _values, errors: _errors, ...flags } = settings
+  const { removedSteps, addedSteps } = settings.changesOf?.(job.name) ?? settings
+  return {
+    ...flags,
+    steps,
+    replay,
+    removedSteps,
+    addedSteps,
+    interrupted,
+    passed,
+    patienceMs,
+    undo,
+  }
+}
+
+export function failedRunOf(
+  { name, steps = [], undo }: Job,
+  settings: ReplaySettings,
+  place: RunPlace,
+  fields: ErrorFields,
+): FailedRun {
+  const { removedSteps } = settings.changesOf?.(name) ?? settings
+  // A schema, a middleware or a thread may fail before the handler has called any step.
+  const first = undo ? undo[0] : new StepReplay(steps, matcherOf(removedSteps)).missing
+  return {
+    unreached: place.unreached ? place.unreached.step : first?.name,
+    lastStep: place.last?.name,
+    undoes: undo !== undefined,
+    cause: causeOf(fields, place),
+    holdsProgrammingErrors: settings.holdsProgrammingErrors === true,
+    holdFailedReplays: settings.holdFailedReplays,
+    error: errorText(fields),
+  }
+}
+
+function causeOf(fields: ErrorFields, { verdict }: RunPlace): FailedRun['cause'] {
+  // A signal or a child's result cannot be read.
+  if (fields.properties.code === 'ERR_SERIALIZATION') return 'schema'
+  if (verdict?.isFromStep) return isUnrecoverable(fields) ? 'unrecoverable' : 'other'
+  if (fields.properties.isFromSchema === true) return 'schema'
+  return isUnrecoverable(fields) ? 'unrecoverable' : sourceOf(fields.name)
+}
