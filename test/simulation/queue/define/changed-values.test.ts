@@ -8,7 +8,7 @@ import pg from 'pg'
 import { expect, expectTypeOf, test, vi } from 'vitest'
 import { z } from 'zod'
 import { z as z3 } from 'zod/v3'
-import { jsonData, longNumbersOf } from '../../../../packages/client/src/define/serdes.ts'
+import { exactTextOf, jsonData } from '../../../../packages/client/src/define/serdes.ts'
 import { inThread, threadLinkOf } from '../../../../packages/client/src/define/threads.ts'
 import { Values } from '../../../../packages/client/src/define/values.ts'
 import { onStore } from '../world.ts'
@@ -50,12 +50,12 @@ test(
 test('long numbers survive the copy to a thread', async () => {
   const link = threadLinkOf({ name: 'q', defined: { options: {}, hasState: false } }, [])
   const data = jsonData.deserialize(Buffer.from(`[${id}]`), { topic: 'q', field: 'value' })
-  const handler = inThread('q', job => longNumbersOf(job.data), {
+  const handler = inThread('q', job => exactTextOf(job.data), {
     state: undefined,
     output: undefined,
   })
   const job = structuredClone({ data: link.toThread(data) })
-  expect(await handler(job as never, {} as never)).toEqual([[['0', '0'], `${id}`]])
+  expect(await handler(job as never, {} as never)).toBe(`[${id}]`)
 })
 
 test(
