@@ -29,6 +29,9 @@ const code = 'KLAMM_JSON_CHANGE'
 const is64Bit = (digits: string) => /^-?\d{1,20}$/.test(digits) && BigInt(digits) < 2n ** 64n
 const manyDigits = new RegExp('[\\d.]'.repeat(16))
 const mayBeLong = /(?:^|[\s:,[])-?(?:\d{16}|(?!0\.0)[\d.]{20})/
+/** A long decimal has many digits on one side of its point, or before a negative exponent. */
+const manyDecimals = /[.-](?:\d{9}(?<=\.\d{9})|(?<=\d{10}\.|\d{18}[eE]-))/
+const isUnsafe: NumberTest = value => Math.abs(value) > Number.MAX_SAFE_INTEGER
 const warn = (key: string, more: string) => warnOnce(code, `${key}: ${more}`, key)
 const roundingIn = (topic: string | undefined): string => `a number in ${topic} has changed`
 
@@ -122,9 +125,7 @@ function byTrials(
 }
 
 function mayBeRounded(text: string): NumberTest {
-  const isUnsafe: NumberTest = value => Math.abs(value) > Number.MAX_SAFE_INTEGER
-  // A long decimal has many digits on one side of its point, or an exponent.
-  if (!/\.(?:\d{9}|(?<=\d{10}\.))|[eE]-(?<=\d{18}..)/.test(text)) return isUnsafe
+  if (!manyDecimals.test(text)) return isUnsafe
   const decimals = new Set(
     text
       .match(/[\d.]{18,}(?:e[-+]?\d+)?/gi)

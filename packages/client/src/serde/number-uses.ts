@@ -8,7 +8,7 @@ type Use = 'ignored' | 'unchanged' | 'converted'
 interface Plan {
   /** For what the following do not cover. */
   readonly use: Use
-  readonly fields?: readonly (readonly [key: string, schema: unknown])[]
+  readonly fields?: readonly { readonly key: string; readonly schema: unknown }[]
   readonly element?: unknown
   /** The schemas that get the same value. */
   readonly inner?: readonly unknown[]
@@ -46,9 +46,10 @@ export function useOfNumbers(
     if (use !== 'ignored' && (isTooMuch || hasLong(value, 0))) result = piped ? 'converted' : use
     if (inner) for (const each of inner) visit(each, value, depth + 1, piped)
     if (element && isObject(value))
-      for (const each of Object.values(value)) visit(element, each, depth + 1, piped)
+      for (const each of Array.isArray(value) ? value : Object.values(value))
+        visit(element, each, depth + 1, piped)
     if (fields && isObject(value))
-      for (const [key, each] of fields) visit(each, value[key], depth + 1, piped)
+      for (const each of fields) visit(each.schema, value[each.key], depth + 1, piped)
   }
   visit(root, whole, 0, false)
   return result
@@ -80,7 +81,8 @@ function planOf(schema: object): Plan {
     const rest = def.catchall?._def?.typeName === 'ZodNever' ? undefined : def.catchall
     const isLoose = type !== 'object' || def.unknownKeys === 'passthrough'
     if (rest && rest._zod?.def.type !== 'unknown') return opaque
-    return { use: rest || isLoose ? 'unchanged' : 'ignored', fields: Object.entries(entries) }
+    const fields = Object.keys(entries).map(key => ({ key, schema: entries[key] }))
+    return { use: rest || isLoose ? 'unchanged' : 'ignored', fields }
   }
   if (type === 'array') return { use: 'ignored', element: def.element ?? def.item ?? def.type }
   if (type === 'record') return { use: 'ignored', element: def.valueType ?? def.value }
