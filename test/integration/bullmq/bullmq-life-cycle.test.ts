@@ -2,12 +2,13 @@
 // process that ends.
 
 import { createRequire } from 'node:module'
-import { silentLogger } from '@klamm/base/env'
+import { type Clock, silentLogger } from '@klamm/base/env'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
+import { nodeClock } from '../../../packages/client/src/default-env.ts'
 import type { OpenClients } from '../../../packages/cluster/src/clients/open-clients.ts'
 import { testCluster } from '../test-cluster.ts'
 import { bullmqOn } from './bullmq-objects.ts'
@@ -87,6 +88,42 @@ test('a worker that its owner closes names the job whose result no broker has co
   const fields = { queue: 'mail', jobs: 1, jobIds: 'welcome' }
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('may run again'), fields)
 })
+
+test("a worker's close ends at its owner's deadline while the broker does not answer", async () => {
+  await using cluster = await testCluster({ zones: 1 })
+  // Long timers never fire, so only the owner's deadline can end the wait.
+  const setTimer: Clock['setTimer'] = (ms, run) => nodeClock.setTimer(ms > 5_000 ? 1e9 : ms, run)
+  const client = cluster.client({ env: { clock: { ...nodeClock, setTimer } } })
+  const backend = bullmqOn(client).worker('mail', null).getBackend()
+  await backend.waitUntilReady()
+  await cluster.faults.hold({ api: 'AlterJobs' })
+  const claim = Promise.allSettled([backend.moveToActive('token')])
+  await (client.origin().owner as OpenClients).close(50)
+  expect(await claim).toMatchObject([{ status: 'rejected' }])
+  await cluster.faults.heal()
+})
+
+test.for(['close', 'pause'] as const)(
+  'a worker can %s before it has reached its queue, and then takes no job',
+  async method => {
+    await using cluster = await testCluster({ zones: 1 })
+    const queue = bullmqOn(cluster.client()).queue('mail')
+    await queue.add('job', 0)
+    await cluster.faults.hold({ api: 'DescribeJobs' })
+    const processor = vi.fn(async () => {})
+    const worker = bullmqOn(cluster.client()).worker('mail', processor)
+    const claim = vi.spyOn(worker.getBackend(), 'moveToActive')
+    await expect.poll(() => claim).toHaveBeenCalled()
+    await worker[method]()
+    expect(claim).toHaveResolved()
+    await cluster.faults.heal()
+    if (method === 'pause') await worker.waitUntilReady()
+    expect(await queue.getWaitingCount()).toBe(1)
+    if (method === 'close') return
+    await worker.resume()
+    await expect.poll(() => processor).toHaveBeenCalledOnce()
+  },
+)
 
 test('delays, schedulers and metrics follow the faked time of the application', async () => {
   // A broker in this thread would get the faked timers too.

@@ -90,6 +90,7 @@ export class Connection {
   }
 
   async disconnectBlocking(): Promise<void> {
+    this.#queue.withdrawClaims()
     this.#blocking.abort()
     if (this.#queue.closing === undefined) this.#blocking = new AbortController()
   }

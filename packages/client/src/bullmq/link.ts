@@ -91,7 +91,13 @@ export class Link {
     await Promise.allSettled([adds, this.#lastCommand, this.#store?.lanes.idle()])
   }
 
-  command(command: BullmqCommand): Promise<BullmqResult | BullmqDenial> {
+  /** `signal` withdraws a command that still waits for the queue to open, with ERR_ABORTED. */
+  command(command: BullmqCommand, signal?: AbortSignal): Promise<BullmqResult | BullmqDenial> {
+    if (signal !== undefined && this.#store === undefined) {
+      const result = this.#whenOpen(({ lanes }) => lanes.run(command), signal)
+      this.#lastCommand = Promise.allSettled([this.#lastCommand, result]).then(() => {})
+      return result
+    }
     if (command.do !== 'add' && command.do !== 'flow') {
       const result = this.#onStore(({ lanes }) => lanes.run(command))
       this.#lastCommand = result
@@ -183,10 +189,15 @@ export class Link {
     })
   }
 
-  #whenOpen<T>(work: (store: OpenStore) => Promise<T>): Promise<T> {
+  #whenOpen<T>(work: (store: OpenStore) => Promise<T>, signal?: AbortSignal): Promise<T> {
     if (this.#store !== undefined) return work(this.#store)
     return new Promise((resolve, reject) => {
+      const withdraw = (): void => reject(new KafkaError('ERR_ABORTED', 'nothing was sent'))
+      signal?.throwIfAborted()
+      signal?.addEventListener('abort', withdraw)
       const run = (failed: Promise<OpenStore>): void => {
+        signal?.removeEventListener('abort', withdraw)
+        if (signal?.aborted) return
         const result = this.#store === undefined ? failed.then(work) : work(this.#store)
         result.then(resolve, reject)
       }

@@ -1,9 +1,10 @@
 // What the parts of one backend share: its queue, its options, and the way to send commands.
 
 import type { EventEmitter } from 'node:events'
-import type { BullmqCommand, BullmqCommands } from '@klamm/protocol/bullmq'
+import type { BullmqCommand, BullmqCommands, Claimer } from '@klamm/protocol/bullmq'
 import { workerIdOn } from '@klamm/protocol/suspicion'
 import type { WorkerOptions } from 'bullmq'
+import { hasCode } from '../queue/errors/errors.ts'
 import { randomId } from '../queue/payloads/records.ts'
 import { asOutage, closedConnection, type Subject } from './errors.ts'
 import type { Link } from './link.ts'
@@ -36,6 +37,7 @@ export class QueueContext {
   empty: { readonly dueAt: number | undefined; isConfirmed: boolean } | undefined
   #id: string | undefined
   #lastProblem: string | undefined
+  #claims: AbortController | undefined
 
   constructor(given: BackendOptions, events: EventEmitter) {
     this.given = given
@@ -71,6 +73,25 @@ export class QueueContext {
     subject?: Subject,
   ): Promise<Result<N>> {
     return this.session.run<N>(this.qualifiedName, command, subject)
+  }
+
+  /** Undefined if the claim was withdrawn. */
+  async claim(claimer: Claimer): Promise<Result<'claim'> | undefined> {
+    this.#claims ??= new AbortController()
+    const { signal } = this.#claims
+    const command = { do: 'claim', now: this.now(), claimer } as const
+    try {
+      return await this.session.run(this.qualifiedName, command, undefined, signal)
+    } catch (error) {
+      if (signal.aborted && hasCode(error, 'ERR_ABORTED')) return undefined
+      throw error
+    }
+  }
+
+  /** Ends the claims that wait for the queue to open. One that was sent may have taken a job. */
+  withdrawClaims(): void {
+    this.#claims?.abort()
+    this.#claims = undefined
   }
 
   /** Sends a command, and returns only its value. */

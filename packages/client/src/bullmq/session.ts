@@ -27,6 +27,7 @@ export class Session {
   #onOpen: (() => void) | undefined
   readonly #used = new Map<string, Link>()
   readonly #closed = new AbortController()
+  readonly #late = Promise.withResolvers<void>()
 
   constructor(links: Links | (() => Promise<Links>)) {
     this.#links = links
@@ -88,10 +89,11 @@ export class Session {
     qualifiedName: string,
     command: BullmqCommand<N> & { readonly do: N },
     subject?: Subject,
+    signal?: AbortSignal,
   ): Promise<Result<N>> {
     const link = this.link(qualifiedName)
     const isAdd = command.do === 'add' || command.do === 'flow'
-    const result = await link.command(command as BullmqCommand)
+    const result = await link.command(command as BullmqCommand, signal)
     if (isDenial(result)) throw deniedError(result, subject ?? { command: command.do })
     if (result.sent !== undefined) {
       await this.delivered(link, result.sent, isAdd)
@@ -131,6 +133,11 @@ export class Session {
     }
   }
 
+  /** Makes `close` wait no longer than with `force`, even if it has begun. */
+  hurry(): void {
+    this.#late.resolve()
+  }
+
   /** `last` is what else the owner must wait for. */
   async close(force: boolean, last?: Promise<void>): Promise<void> {
     const links = [...this.#used.values()]
@@ -139,7 +146,10 @@ export class Session {
     if (clock !== undefined) {
       const pending = Promise.all([last, ...(force ? [] : links.map(link => link.idle()))])
       // A command that is cut off rejects for its own caller.
-      await within(pending, clock, force ? firstWaitMs : closeMs, 'closing', {}).catch(() => {})
+      const wait = (work: Promise<unknown>, ms: number): Promise<unknown> =>
+        within(work, clock, ms, 'closing', {}).catch(() => {})
+      if (!force) await wait(Promise.race([pending, this.#late.promise]), closeMs)
+      await wait(pending, firstWaitMs)
     }
     await Promise.all(links.map(link => this.links.release(link)))
   }

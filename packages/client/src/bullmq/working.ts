@@ -52,7 +52,10 @@ export class Working {
     const { owner } = session.links
     if (owner === undefined || owner.isClosed) return
     const closed = new AbortController()
-    const destroy = (): Promise<void> => this.#connection.close(true)
+    const destroy = (): Promise<void> => {
+      session.hurry()
+      return this.#connection.close(true)
+    }
     events.once('close', () => closed.abort())
     owner.adopt({
       isConsumer: true,
@@ -67,6 +70,7 @@ export class Working {
   async #drain(timeoutMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#onIdle = resolve
+    this.#queue.withdrawClaims()
     this.#noteIfIdle()
     if (this.#queue.closing === undefined) {
       const { clock, log } = this.#queue.link.core.env
@@ -109,7 +113,8 @@ export class Working {
       }
       this.#claiming += 1
       try {
-        return this.#next(await this.#queue.run({ do: 'claim', now: this.#queue.now(), claimer }))
+        const result = await this.#queue.claim(claimer)
+        return result === undefined ? nextJobOf(undefined) : this.#next(result)
       } finally {
         this.#claiming -= 1
         this.#noteIfIdle()
