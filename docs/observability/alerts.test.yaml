@@ -295,7 +295,10 @@ tests:
     input_series:
       - { series: 'klamm_health_status{job="a",instance="1",status="healthy"}', values: 0x12 }
       - { series: 'klamm_health_status{job="a",instance="1",status="unavailable"}', values: 1x12 }
-      - { series: 'klamm_health_reasons{job="a",instance="1",code="no_broker",kind="unavailable",runbook="unready-instance"}', values: 1x12 }
+      - {
+          series: 'klamm_health_reasons{job="a",instance="1",code="no_broker",kind="unavailable",runbook="unready-instance"}',
+          values: 1x12,
+        }
       - { series: 'klamm_health_status{job="a",instance="2",status="unavailable"}', values: 0x12 }
     alert_rule_test:
       - { eval_time: 11m, alertname: KlammUnavailable }
@@ -314,17 +317,26 @@ tests:
       - { series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="down"}', values: 1x7 }
       - { series: 'kafka_controller_kafkacontroller_fencedbrokercount{job="old"}', values: 1x7 }
       - { series: 'klamm_health_status{job="down",status="degraded"}', values: 1x7 }
-      - { series: 'klamm_health_reasons{job="down",code="broker_down",kind="degraded"}', values: 1x7 }
+      - {
+          series: 'klamm_health_reasons{job="down",code="broker_down",kind="degraded"}',
+          values: 1x7,
+        }
     promql_expr_test:
       - expr: count(ALERTS{alertname="KafkaBrokerAway",alertstate="firing"})
         eval_time: 6m
-        exp_samples: [{ labels: '{}', value: 2 }]
+        exp_samples: [{ labels: "{}", value: 2 }]
 
   - name: an application that does not start needs attention, and a recent upgrade does not
     interval: 1m
     input_series:
-      - { series: 'klamm_health_reasons{job="a",code="application_not_started",kind="unready"}', values: 1x7 }
-      - { series: 'klamm_health_reasons{job="a",code="upgrade_unfinished",kind="warning"}', values: 1x7 }
+      - {
+          series: 'klamm_health_reasons{job="a",code="application_not_started",kind="unready"}',
+          values: 1x7,
+        }
+      - {
+          series: 'klamm_health_reasons{job="a",code="upgrade_unfinished",kind="warning"}',
+          values: 1x7,
+        }
     promql_expr_test:
       - expr: count by (code) (ALERTS{alertname="KlammNeedsAttention",alertstate="firing"})
         eval_time: 6m

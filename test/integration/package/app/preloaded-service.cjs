@@ -2,7 +2,7 @@
 
 const { once } = require('node:events')
 const { Queue, QueueEvents, Worker } = require('bullmq')
-const plugin = require(`${__dirname}/node_modules/plugin`)
+const plugin = require(require('node:path').join(__dirname, 'node_modules', 'plugin'))
 
 // No Redis listens here.
 const options = { connection: { path: `${__dirname}/no-redis.sock` } }
