@@ -78,7 +78,7 @@ const refused = [
   ['examples/embedded/main.ts', '@klamm/client'],
   ['examples/embedded/main.ts', '../background-tasks/stop-signal.ts'],
   ['test/integration/examples/examples.test.ts', '../../../examples/embedded/main.ts'],
-  ['packages/broker/src/server/broker.ts', '../../../test/simulation/checkers.ts'],
+  ['packages/broker/src/server/broker.ts', '../../../test/simulation/checkers/checkers.ts'],
   ['packages/broker/src/server/broker.ts', '@klamm/bench'],
   ['scripts/check.ts', '../bench/src/main.ts'],
   // Pure code imports only pure code.

@@ -42,7 +42,8 @@ export const slow: readonly string[] = [
   'test/fuzz/fuzz',
   'test/power-cuts/power-cuts',
   ...[
-    ...['explain', 'new-partitions', 'recreated-topics', 'regressions', 'wrong-clock'],
+    ...['explain/explain', 'groups/new-partitions', 'groups/recreated-topics'],
+    ...['shrinking/regressions', 'brokers/wrong-clock'],
     ...['reads/replays', 'jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
     ...[
       'copies/self-restore',

@@ -34,7 +34,7 @@ const caught: readonly Case[] = [
   { code: 'process.nextTick(f)', message: time },
   { code: 'queueMicrotask(f)', message: time },
   { code: 'AbortSignal.timeout(5)', message: time },
-  { code: 'Math.random()', message: time, path: 'test/simulation/swarm.ts' },
+  { code: 'Math.random()', message: time, path: 'test/simulation/workload/swarm.ts' },
   { code: 'crypto.randomUUID()', message: time },
   { code: 'randomUUID()', message: time },
   { code: 'new FinalizationRegistry(f)', message: time },

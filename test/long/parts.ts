@@ -8,7 +8,7 @@ import { judgedReleases } from '../compatibility/programs/release-tree.ts'
 import { obstacleOf } from '../platforms/needs.ts'
 import { canRecord } from '../power-cuts/can-record.ts'
 import { firstUncachedSeed } from '../simulation/reads/uncached-disk.ts'
-import { shortRunFaultsMs } from '../simulation/short-run.ts'
+import { shortRunFaultsMs } from '../simulation/workload/short-run.ts'
 import type { Part } from './runner.ts'
 
 export interface Sizing {

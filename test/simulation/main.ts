@@ -5,9 +5,9 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
 import { parseCount, parseDuration, parseFirstSeed, parseSeed, randomSeed } from './options.ts'
-import { readRegression, regressionPath } from './regressions.ts'
 import { type LoadName, loadOf, loads, type Scenario, scenariosOf } from './scenario.ts'
-import { shrink } from './shrink.ts'
+import { readRegression, regressionPath } from './shrinking/regressions.ts'
+import { shrink } from './shrinking/shrink.ts'
 import { explain, type SimulationResult, simulate } from './simulation.ts'
 import { Violation } from './violation.ts'
 

@@ -8,9 +8,9 @@ import {
 } from '../../packages/testing/src/simulation/faults.ts'
 import { readsOf } from './reads/uncached-disk.ts'
 import { shareMachines, shareOptions, withQueueSkew, withShareLoad } from './share/share-options.ts'
-import { stalledLinks } from './stalled-links.ts'
-import { programsOf, type SwarmOptions, swarmOptions } from './swarm.ts'
 import { transactionFaults, transactionMachines } from './transactions/transaction-options.ts'
+import { stalledLinks } from './workload/stalled-links.ts'
+import { programsOf, type SwarmOptions, swarmOptions } from './workload/swarm.ts'
 
 export interface Scenario extends FaultSchedule {
   /** The seed for all random choices during the run. */

@@ -1,8 +1,8 @@
 import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { scenarioOf, scenariosOf } from './scenario.ts'
-import { shortRunFaultsMs, shortRunSeedCount } from './short-run.ts'
 import { explain, simulate } from './simulation.ts'
+import { shortRunFaultsMs, shortRunSeedCount } from './workload/short-run.ts'
 
 for (const seed of seeds(shortRunSeedCount)) {
   test(`no acknowledged record is lost under broker and network faults (seed ${seed})`, async () => {

@@ -1,5 +1,5 @@
-// Runs `klamm bench` with real threads against a cluster. test/simulation/bench.test.ts covers the
-// timing.
+// Runs `klamm bench` with real threads on a cluster. test/simulation/clients/bench.test.ts
+// covers the timing.
 
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

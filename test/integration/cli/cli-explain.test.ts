@@ -1,4 +1,4 @@
-// klamm explain: its output and exit codes. test/simulation/explain.test.ts covers the diagnoses.
+// klamm explain: its output and exit codes. test/simulation/explain covers the diagnoses.
 
 import { useTestCluster } from '@klamm/cluster/testing'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'

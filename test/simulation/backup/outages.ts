@@ -2,11 +2,11 @@
 // other scenarios replicate everything, and rarely make an incomplete point.
 
 import { seededRandom } from '@klamm/base'
-import type { Extension } from '../extension.ts'
 import { newCluster, outcomeOf, Steps } from '../jobs/running.ts'
 import { brokerIds, faultsOf } from '../jobs/scenario.ts'
 import type { RunResult } from '../seeds.ts'
 import { Load } from '../tier/load.ts'
+import type { Extension } from '../workload/extension.ts'
 
 /** Long enough for the broker to be fenced, and for several rounds after that. */
 const outageMs = 7_000

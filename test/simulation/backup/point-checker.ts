@@ -7,8 +7,8 @@ import type { StoredLog } from '../../../packages/broker/src/backup/core/catalog
 import type { BackupState, History } from '../../../packages/broker/src/backup/history.ts'
 import { logIdOf } from '../../../packages/broker/src/partition/replica-id.ts'
 import { decodeImage } from '../../../packages/broker/src/quorum/metadata-codec.ts'
-import { type CommittedBatch, CommittedLog } from '../committed-log.ts'
-import { type ReadBatch, readBatch, recordsOf } from '../log-reading.ts'
+import { type CommittedBatch, CommittedLog } from '../checkers/committed-log.ts'
+import { type ReadBatch, readBatch, recordsOf } from '../checkers/log-reading.ts'
 import { demand } from '../violation.ts'
 import type { LogTimeline, Progress, Timeline } from './timeline.ts'
 

@@ -3,7 +3,7 @@
 import { StorageError } from '@klamm/base/env'
 import type { Broker } from '@klamm/broker'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import { batchesOf, type ReadBatch, type Replica } from '../log-reading.ts'
+import { batchesOf, type ReadBatch, type Replica } from '../checkers/log-reading.ts'
 
 /** The greatest value that any broker has had for something, over the events of a run. */
 export class Progress {

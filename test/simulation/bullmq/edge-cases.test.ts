@@ -3,8 +3,8 @@
 import { AlterJobs } from '@klamm/protocol'
 import { type BullmqCommand, type BullmqResult, bullmqLimits } from '@klamm/protocol/bullmq'
 import { expect, onTestFinished, test } from 'vitest'
+import { batchesOf } from '../checkers/log-reading.ts'
 import { add, base64, StoreCluster } from '../jobs/store-cluster.ts'
-import { batchesOf } from '../log-reading.ts'
 import { Application, claim, obliterate } from './calls.ts'
 import { refuseChildLate } from './late-refusal.ts'
 

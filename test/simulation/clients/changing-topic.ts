@@ -12,9 +12,9 @@ import {
   string,
 } from '@klamm/client'
 import { BatchBuilder, DeleteTopics, errorNameOf, Produce } from '@klamm/protocol'
-import type { Ghost } from '../ghost.ts'
+import type { Ghost } from '../checkers/ghost.ts'
+import { TopicProgress } from '../checkers/topic-progress.ts'
 import { RawClient, type RawClientOptions, requestTimeoutMs } from '../raw/raw-client.ts'
-import { TopicProgress } from '../topic-progress.ts'
 import { type GroupProtocols, protocolOptions } from './group-protocols.ts'
 
 export interface ChangingTopicOptions extends RawClientOptions {

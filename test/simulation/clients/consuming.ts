@@ -3,8 +3,8 @@
 // manually and breaks out of loops. It reports every delivery to its `MemberRecorder`.
 
 import { type AssignorName, type Consumer, KafkaError, type Message, string } from '@klamm/client'
-import type { Checkers } from '../checkers.ts'
-import type { GroupGhost } from '../group-ghost.ts'
+import type { Checkers } from '../checkers/checkers.ts'
+import type { GroupGhost } from '../checkers/group-ghost.ts'
 import { type GroupProtocols, protocolOptions } from './group-protocols.ts'
 import type { ClientProcess, Program } from './machine.ts'
 import { MemberRecorder } from './member-recorder.ts'

@@ -2,8 +2,8 @@
 // processing them. It records its requests and their results in the `Ghost` (REP-16).
 
 import { type Admin, KafkaError } from '@klamm/client'
-import type { Checkers } from '../checkers.ts'
-import type { Ghost } from '../ghost.ts'
+import type { Checkers } from '../checkers/checkers.ts'
+import type { Ghost } from '../checkers/ghost.ts'
 import { demand } from '../violation.ts'
 import type { ClientProcess, Program } from './machine.ts'
 

@@ -5,9 +5,9 @@
 // REP-12 all non-obsolete records are delivered in order; only unprocessed ones are redelivered
 
 import type { Consumer, ConsumerEvents, Message } from '@klamm/client'
-import type { Checkers } from '../checkers.ts'
-import type { GroupGhost } from '../group-ghost.ts'
-import { idHeader } from '../log-reading.ts'
+import type { Checkers } from '../checkers/checkers.ts'
+import type { GroupGhost } from '../checkers/group-ghost.ts'
+import { idHeader } from '../checkers/log-reading.ts'
 import { demand } from '../violation.ts'
 
 export interface MemberRecorderOptions {

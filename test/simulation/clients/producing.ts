@@ -3,10 +3,10 @@
 // sent records and their results in the `Ghost`.
 
 import { KafkaError, type Producer } from '@klamm/client'
-import type { Ghost, SentRecord } from '../ghost.ts'
-import { idHeader } from '../log-reading.ts'
-import { stalledDeliveryTimeoutMs } from '../stalled-links.ts'
+import type { Ghost, SentRecord } from '../checkers/ghost.ts'
+import { idHeader } from '../checkers/log-reading.ts'
 import { demand } from '../violation.ts'
+import { stalledDeliveryTimeoutMs } from '../workload/stalled-links.ts'
 import type { ClientProcess, Program } from './machine.ts'
 
 export interface ProducingOptions {

@@ -4,8 +4,8 @@
 
 import { Deadline } from '@klamm/base/env'
 import { type Admin, type Consumer, KafkaError, type Producer, string } from '@klamm/client'
-import type { Checkers } from '../checkers.ts'
-import type { Ghost } from '../ghost.ts'
+import type { Checkers } from '../checkers/checkers.ts'
+import type { Ghost } from '../checkers/ghost.ts'
 import { demand } from '../violation.ts'
 import type { ClientProcess, Program } from './machine.ts'
 

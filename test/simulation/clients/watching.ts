@@ -2,7 +2,7 @@
 // monitor does. No returned offset may be below the one committed before the request (GRP-3).
 
 import { type Admin, KafkaError } from '@klamm/client'
-import type { GroupGhost } from '../group-ghost.ts'
+import type { GroupGhost } from '../checkers/group-ghost.ts'
 import { demand } from '../violation.ts'
 import type { ClientProcess, Program } from './machine.ts'
 

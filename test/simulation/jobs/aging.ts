@@ -9,7 +9,7 @@ import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-lea
 import { demandReclaim } from '../../../packages/broker/src/jobs/state/meta.ts'
 import { changesIn, isStateBatch } from '../../../packages/broker/src/jobs/table/state-batches.ts'
 import { ReplicaLog } from '../../../packages/broker/src/log/replica-log.ts'
-import { batchesOf } from '../log-reading.ts'
+import { batchesOf } from '../checkers/log-reading.ts'
 import { method, together, type Undo } from '../mutations/patching.ts'
 import { demand } from '../violation.ts'
 import type { NamesResult } from './names.ts'

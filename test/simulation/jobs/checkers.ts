@@ -7,7 +7,7 @@ import { ReclaimPolicy } from '../../../packages/broker/src/jobs/serving/core/re
 import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { StoreReplica } from '../../../packages/broker/src/jobs/store-replica.ts'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import { batchesOf, type ReadBatch, type Replica } from '../log-reading.ts'
+import { batchesOf, type ReadBatch, type Replica } from '../checkers/log-reading.ts'
 import { method, together, type Undo } from '../mutations/patching.ts'
 import { demand } from '../violation.ts'
 import { groupOf, isFinal, type Job, Mail, Model, versionOf } from './model.ts'

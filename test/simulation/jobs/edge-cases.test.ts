@@ -10,7 +10,7 @@ import type {
   JobState,
 } from '@klamm/protocol/jobs'
 import { expect, test } from 'vitest'
-import { batchesOf } from '../log-reading.ts'
+import { batchesOf } from '../checkers/log-reading.ts'
 import { RawConnection } from '../raw/raw-connection.ts'
 import { add, base64, StoreCluster } from './store-cluster.ts'
 

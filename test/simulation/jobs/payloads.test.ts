@@ -2,7 +2,7 @@
 
 import { AlterJobs, headerText, isControlBatch, readRecords } from '@klamm/protocol'
 import { expect, test } from 'vitest'
-import { batchesOf } from '../log-reading.ts'
+import { batchesOf } from '../checkers/log-reading.ts'
 import { add, base64, StoreCluster } from './store-cluster.ts'
 
 const dataOf = (id: string, bytes: number) => base64(id.padEnd(bytes, '.'))

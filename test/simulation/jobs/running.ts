@@ -4,10 +4,10 @@ import { SimWorld } from '@klamm/sim'
 import { ClientNemesis } from '../../../packages/testing/src/simulation/client-nemesis.ts'
 import { Nemesis } from '../../../packages/testing/src/simulation/nemesis.ts'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import type { Extension } from '../extension.ts'
 import { readsOf } from '../reads/uncached-disk.ts'
 import type { RunResult } from '../seeds.ts'
 import { Violation } from '../violation.ts'
+import type { Extension } from '../workload/extension.ts'
 import { brokerIds, type Faults, machines } from './scenario.ts'
 
 export interface JobsResult extends RunResult {

@@ -6,7 +6,7 @@ import {
   type FaultSchedule,
   randomFaultSchedule,
 } from '../../../packages/testing/src/simulation/faults.ts'
-import { type SwarmOptions, swarmOptions } from '../swarm.ts'
+import { type SwarmOptions, swarmOptions } from '../workload/swarm.ts'
 
 export const brokerIds: readonly number[] = [1, 2, 3]
 export const machines: readonly string[] = ['client-1', 'client-2']

@@ -2,7 +2,7 @@
 // end, and after their removal the stores must be empty and their logs small.
 
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import type { Extension } from '../extension.ts'
+import type { Extension } from '../workload/extension.ts'
 import { Checkers } from './checkers.ts'
 import { Load } from './load.ts'
 import { versionOf } from './model.ts'

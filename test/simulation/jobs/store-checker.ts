@@ -11,7 +11,7 @@ import {
   readRecords,
 } from '@klamm/protocol'
 import { type JobOperation, type JobState, jobStates } from '@klamm/protocol/jobs'
-import type { ReadBatch } from '../log-reading.ts'
+import type { ReadBatch } from '../checkers/log-reading.ts'
 import { demand } from '../violation.ts'
 import { type Ending, type Job, type Model, versionOf } from './model.ts'
 import {

@@ -6,7 +6,7 @@ import { ReplicaLog } from '../../../packages/broker/src/log/replica-log.ts'
 import { PartitionFollower } from '../../../packages/broker/src/partition/core/partition-follower.ts'
 import { PartitionLeader } from '../../../packages/broker/src/partition/core/partition-leader.ts'
 import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
-import { runCutAfterDeletion } from '../cut-after-deletion.ts'
+import { runCutAfterDeletion } from '../storage/cut-after-deletion.ts'
 import { getter, type Mutation, method, violationOf } from './mutation.ts'
 
 export const cleanupMutations: readonly Mutation[] = [

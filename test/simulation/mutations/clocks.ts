@@ -3,7 +3,7 @@
 import { ClockReadings } from '../../../packages/broker/src/metadata/controller/clock-readings.ts'
 import { ElectionConfigs } from '../../../packages/broker/src/metadata/controller/state.ts'
 import { GuardedClock } from '../../../packages/broker/src/server/guarded-clock.ts'
-import { runWrongClock, wrongClocks } from '../wrong-clock.ts'
+import { runWrongClock, wrongClocks } from '../brokers/wrong-clock.ts'
 import { type Mutation, method, violationOf } from './mutation.ts'
 
 async function hunt(seed: number): Promise<Error | undefined> {

@@ -8,7 +8,7 @@ import { GroupService } from '../../../packages/broker/src/coordinator/group/gro
 import { CoordinatorRuntime } from '../../../packages/broker/src/coordinator/runtime/coordinator-runtime.ts'
 import { PartitionShardLog } from '../../../packages/broker/src/coordinator/runtime/partition-shard-log.ts'
 import { Registration } from '../../../packages/broker/src/quorum/registration.ts'
-import { runMemoryFailover } from '../memory-failover.ts'
+import { runMemoryFailover } from '../groups/memory-failover.ts'
 import { type Mutation, method, together } from './mutation.ts'
 
 /** The errors returned to a member that no longer belongs to the group. */

@@ -1,7 +1,7 @@
 // Bugs in how brokers serve the cluster's metadata.
 
 import { PendingMetadata } from '../../../packages/broker/src/request/pending-metadata.ts'
-import { runFreshReads } from '../fresh-reads.ts'
+import { runFreshReads } from '../brokers/fresh-reads.ts'
 import { getter, type Mutation, violationOf } from './mutation.ts'
 
 export const metadataMutations: readonly Mutation[] = [

@@ -12,7 +12,7 @@ import { ClusterLevel } from '../../../packages/client/src/queue/common/cluster-
 import { Leaders } from '../../../packages/client/src/queue/store/leaders.ts'
 import { ForbiddenJobs } from '../../../packages/client/src/queue/working/forbidden-jobs.ts'
 import { config, jobs } from '../queue/world.ts'
-import { record, ScriptedRegistry } from '../scripted-registry.ts'
+import { record, ScriptedRegistry } from '../registry/scripted-registry.ts'
 import { demand } from '../violation.ts'
 import { type Mutation, method, type Undo, violationOf } from './mutation.ts'
 

@@ -9,10 +9,10 @@ import {
   InitProducerId,
   Produce,
 } from '@klamm/protocol'
-import type { Ghost, SentRecord } from '../ghost.ts'
-import { maxIdleMs } from '../idle-producers.ts'
-import type { KnownProducer } from '../old-partitions.ts'
+import type { Ghost, SentRecord } from '../checkers/ghost.ts'
 import { demand } from '../violation.ts'
+import { maxIdleMs } from '../workload/idle-producers.ts'
+import type { KnownProducer } from '../workload/old-partitions.ts'
 import {
   RawClient,
   type RawClientOptions,

@@ -4,7 +4,7 @@
 // client can have seen, or report a log end before that offset (REP-12).
 
 import { errorNameOf, Fetch, ListOffsets, zeroUuid } from '@klamm/protocol'
-import type { Checkers } from '../checkers.ts'
+import type { Checkers } from '../checkers/checkers.ts'
 import { demand } from '../violation.ts'
 import { type BrokerAddress, RawClient, type RawClientOptions } from './raw-client.ts'
 

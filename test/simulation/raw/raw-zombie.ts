@@ -2,7 +2,7 @@
 // not noticed a rebalance. The commit must be rejected in every state of the group (GRP-4).
 
 import { errorNameOf, FindCoordinator, OffsetCommit } from '@klamm/protocol'
-import type { GroupGhost, MemberIdentity } from '../group-ghost.ts'
+import type { GroupGhost, MemberIdentity } from '../checkers/group-ghost.ts'
 import { demand } from '../violation.ts'
 import { type BrokerAddress, RawClient, type RawClientOptions } from './raw-client.ts'
 

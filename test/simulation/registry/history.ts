@@ -1,7 +1,7 @@
 // Every state that the committed log of `_schemas` has had, from a replay that shares no code with
 // the registry. It checks each batch as it is committed: REG-1, REG-2 and REG-4.
 
-import { batchesOf, type Replica, recordsOf } from '../log-reading.ts'
+import { batchesOf, type Replica, recordsOf } from '../checkers/log-reading.ts'
 import { demand } from '../violation.ts'
 
 export interface Stored {

@@ -3,9 +3,9 @@
 
 import { Buffer } from 'node:buffer'
 import { seededRandom } from '@klamm/base'
+import { batchesOf } from '../checkers/log-reading.ts'
 import { newCluster, outcomeOf, Steps, startFaults } from '../jobs/running.ts'
 import { faultsOf } from '../jobs/scenario.ts'
-import { batchesOf } from '../log-reading.ts'
 import type { RunResult } from '../seeds.ts'
 import { demand } from '../violation.ts'
 import { History, levelOf, type Stored } from './history.ts'

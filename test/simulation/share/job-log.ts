@@ -11,7 +11,7 @@ import {
   readMarker,
   readRecords,
 } from '@klamm/protocol'
-import type { Checkers } from '../checkers.ts'
+import type { Checkers } from '../checkers/checkers.ts'
 import { jobName } from './job-ghost.ts'
 import type { RecordPlace } from './lock-checker.ts'
 

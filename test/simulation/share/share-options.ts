@@ -4,7 +4,7 @@
 import type { Random } from '@klamm/base'
 import type { Fault } from '../../../packages/testing/src/simulation/faults.ts'
 import { maxSkewMs } from '../../../packages/testing/src/simulation/nemesis.ts'
-import type { SwarmOptions } from '../swarm.ts'
+import type { SwarmOptions } from '../workload/swarm.ts'
 
 export interface ShareOptions {
   /** The number of machines that run a share consumer or a worker. */

@@ -2,9 +2,9 @@
 // rejects messages, throws, is slow, and sometimes lets a lock expire.
 
 import { KafkaError, type ShareConsumer, type ShareMessage } from '@klamm/client'
-import type { Checkers } from '../checkers.ts'
+import type { Checkers } from '../checkers/checkers.ts'
+import { idHeader } from '../checkers/log-reading.ts'
 import type { ClientProcess, Program } from '../clients/machine.ts'
-import { idHeader } from '../log-reading.ts'
 import { placeKey } from './lock-checker.ts'
 
 /** Ghost state: the decisions of the programs and the brokers' confirmations, by `placeKey`. */

@@ -8,7 +8,7 @@ import {
   decodeRanges,
   stateCodec,
 } from '../../../packages/broker/src/coordinator/share/state-codec.ts'
-import type { Checkers } from '../checkers.ts'
+import type { Checkers } from '../checkers/checkers.ts'
 import { demand } from '../violation.ts'
 
 export class StoredShareState {

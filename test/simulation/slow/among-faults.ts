@@ -3,8 +3,8 @@
 
 import { demotedBrokers } from '../../../packages/broker/src/metadata/index.ts'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import type { Extension } from '../extension.ts'
 import { demand } from '../violation.ts'
+import type { Extension } from '../workload/extension.ts'
 import { slownesses, slownessNames } from './slowness.ts'
 
 /** Each fault lasts between this long and twice as long. */

@@ -4,7 +4,7 @@
 import type { Clock } from '@klamm/base/env'
 import { type Admin, Kafka, type Queue } from '@klamm/client'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import type { Ghost } from '../ghost.ts'
+import type { Ghost } from '../checkers/ghost.ts'
 import { demand } from '../violation.ts'
 
 export const callKinds = ['add', 'send', 'commit', 'transaction'] as const

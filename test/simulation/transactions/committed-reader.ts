@@ -10,9 +10,9 @@ import {
   readMarker,
   splitBatches,
 } from '@klamm/protocol'
-import type { Checkers } from '../checkers.ts'
-import type { Ghost } from '../ghost.ts'
-import { readBatch, recordsOf } from '../log-reading.ts'
+import type { Checkers } from '../checkers/checkers.ts'
+import type { Ghost } from '../checkers/ghost.ts'
+import { readBatch, recordsOf } from '../checkers/log-reading.ts'
 import { RawClient, type RawClientOptions } from '../raw/raw-client.ts'
 import type { Place } from './transaction-requests.ts'
 

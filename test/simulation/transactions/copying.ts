@@ -2,8 +2,8 @@
 // input record (TXN-8). Its handler sometimes throws, and its process is killed at any moment.
 
 import { KafkaError, type Pipeline } from '@klamm/client'
+import type { Ghost } from '../checkers/ghost.ts'
 import type { ClientProcess, Program } from '../clients/machine.ts'
-import type { Ghost } from '../ghost.ts'
 
 export interface CopyingOptions {
   readonly ghost: Ghost

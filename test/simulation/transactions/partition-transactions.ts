@@ -5,8 +5,8 @@
 // TXN-3 the last stable offset            TXN-6 no transaction is mixed up with the next one
 
 import { isControlBatch, isTransactionalBatch, readMarker } from '@klamm/protocol'
-import type { CommittedBatch, CommittedLog } from '../committed-log.ts'
-import type { Replica } from '../log-reading.ts'
+import type { CommittedBatch, CommittedLog } from '../checkers/committed-log.ts'
+import type { Replica } from '../checkers/log-reading.ts'
 import { demand } from '../violation.ts'
 import type { CoordinatorChecker } from './coordinator-checker.ts'
 import {

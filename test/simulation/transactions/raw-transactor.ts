@@ -6,8 +6,8 @@
 
 import { Buffer } from 'node:buffer'
 import { BatchBuilder, type ErrorName } from '@klamm/protocol'
-import type { Ghost } from '../ghost.ts'
-import { idHeader } from '../log-reading.ts'
+import type { Ghost } from '../checkers/ghost.ts'
+import { idHeader } from '../checkers/log-reading.ts'
 import { demand } from '../violation.ts'
 import { type Attempt, offsetMetadata, valueInMetadata } from './transaction-ghost.ts'
 import {

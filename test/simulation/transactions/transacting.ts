@@ -2,8 +2,8 @@
 // any moment, and the next process on the machine uses the same transactional id.
 
 import { KafkaError, type Producer } from '@klamm/client'
+import type { Ghost } from '../checkers/ghost.ts'
 import type { ClientProcess, Program } from '../clients/machine.ts'
-import type { Ghost } from '../ghost.ts'
 import { demand } from '../violation.ts'
 import type { Place } from './transaction-requests.ts'
 

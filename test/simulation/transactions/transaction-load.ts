@@ -2,11 +2,11 @@
 // seed, and `requests` retains all records, because the copier reads it and writes `copies`.
 
 import type { Admin } from '@klamm/client'
-import type { Checkers } from '../checkers.ts'
+import type { Checkers } from '../checkers/checkers.ts'
+import type { Ghost } from '../checkers/ghost.ts'
 import type { ClientMachine, ClientProcess, Program } from '../clients/machine.ts'
-import type { Ghost } from '../ghost.ts'
 import type { RawClientOptions } from '../raw/raw-client.ts'
-import type { CleanupOptions } from '../swarm.ts'
+import type { CleanupOptions } from '../workload/swarm.ts'
 import { CommittedReader } from './committed-reader.ts'
 import { Copying } from './copying.ts'
 import { RawTransactor, SharedId } from './raw-transactor.ts'

@@ -1,5 +1,5 @@
 // The routes for groups, queues, operations and Explain, on one cluster with users. The diagnoses
-// that depend on time are in test/simulation/explain.test.ts.
+// that depend on time are in test/simulation/explain/explain.test.ts.
 
 import type { Admin, Kafka } from '@klamm/client'
 import { throttleMoves } from '@klamm/cluster/moves'

@@ -1,4 +1,4 @@
-// Observations that test/simulation/explain.test.ts cannot provoke with Klamm and its own client.
+// Observations that test/simulation/explain cannot provoke with Klamm and its own client.
 
 import { expect, test } from 'vitest'
 import { diagnose } from './diagnose.ts'
