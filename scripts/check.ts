@@ -1,10 +1,21 @@
 // The checks to run before every commit: format and lint, types, style, layers, unused code and
-// unit tests (`--no-tests` skips the tests). Stops at the first failure and prints its output. The
-// last line is `check passed` or names the step that failed.
+// unit tests. Stops at the first failure and prints its output. The last line is `check passed` or
+// names the step that failed.
 
 import { spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { changedFiles, readSources } from './changed/files.ts'
+import { suitesFor } from './changed/suites.ts'
+import { testsFor } from './changed/tests.ts'
 import { repositoryRoot, simulationTests } from './repository.ts'
+
+const usage = `Usage: npm run check -- [OPTIONS]
+
+  --changed [COMMIT]  checks what has changed since COMMIT (default: origin/main or main), runs
+                      its closest tests, and names the suites that it needs
+  --no-tests          runs no test`
 
 interface Step {
   readonly name: string
@@ -12,24 +23,66 @@ interface Step {
   readonly args: readonly string[]
 }
 
-/** The fastest steps run first. */
-const steps: readonly Step[] = [
-  { name: 'biome', command: 'biome', args: ['ci', '--colors=off', '--error-on-warnings', '.'] },
-  { name: 'types', command: 'tsc', args: ['-p', 'tsconfig.json'] },
-  { name: 'pure types', command: 'tsc', args: ['-p', 'tsconfig.pure.json'] },
+interface Plan {
+  readonly checks: readonly Step[]
+  /** Vitest's arguments. Without any, no test runs. */
+  readonly tests: readonly string[]
+  readonly advice: readonly string[]
+}
+
+function types(name: string, project: string): Step {
+  const cache = `node_modules/.cache/types/${name.replace(' ', '-')}.json`
+  return {
+    name,
+    command: 'tsc',
+    args: ['-p', project, '--incremental', '--tsBuildInfoFile', cache],
+  }
+}
+
+/** These follow imports, so a change to one file can fail them in another. */
+const wholeChecks: readonly Step[] = [
+  types('types', 'tsconfig.json'),
+  types('pure types', 'tsconfig.pure.json'),
   // Node 20's library and types, plus the globals that the build substitutes
   // (docs/internals/design/runtime.md#the-bundle).
-  { name: 'Node 20', command: 'tsc', args: ['-p', 'tsconfig.packages.json'] },
-  { name: 'UI types', command: 'tsc', args: ['-p', 'packages/console/ui'] },
-  { name: 'tidy', command: 'node', args: ['scripts/tidy.ts'] },
-  { name: 'layers', command: 'node', args: ['scripts/layers.ts'] },
+  types('Node 20', 'tsconfig.packages.json'),
+  types('UI types', 'packages/console/ui'),
   { name: 'knip', command: 'knip', args: [] },
-  {
-    name: 'unit tests',
-    command: 'vitest',
-    args: ['run', '--project', '*:unit', '--exclude', simulationTests],
-  },
 ]
+
+function checksOf(paths: readonly string[]): Step[] {
+  const biome = ['ci', '--colors=off', '--error-on-warnings', '--no-errors-on-unmatched']
+  return [
+    { name: 'biome', command: 'biome', args: [...biome, ...paths] },
+    { name: 'tidy', command: 'node', args: ['scripts/tidy.ts', ...paths] },
+    { name: 'layers', command: 'node', args: ['scripts/layers.ts', ...paths] },
+  ]
+}
+
+const everything: Plan = {
+  checks: [...checksOf(['.']), ...wholeChecks],
+  tests: ['--project', '*:unit', '--exclude', simulationTests],
+  advice: [],
+}
+
+function planOf(changed: readonly string[]): Plan {
+  const { tests, distantCount, importers } = testsFor(changed, readSources())
+  const paths = changed.filter(path => existsSync(join(repositoryRoot, path)))
+  // The rules themselves may have changed.
+  const isOfAll = changed.some(path => /^(?:scripts\/)?[^/]+(?<!\.md|\.test\.ts)$/.test(path))
+  const hasCode = changed.some(path => !/\.(?:md|txt|svg|png)$/.test(path))
+  const own = [...(paths.length > 0 ? checksOf(paths) : []), ...(hasCode ? wholeChecks : [])]
+  const knownBugs = importers.filter(path => path.startsWith('test/simulation/mutations/'))
+  const suites = suitesFor([...changed, ...knownBugs])
+  console.log(`changed files: ${changed.length}; their test files: ${tests.length}`)
+  const advice = [
+    ...(distantCount > 0
+      ? [`Left to CI: ${distantCount} test files that import it indirectly.`]
+      : []),
+    ...(suites.length > 0 ? ['The change also needs:', ...suites.map(each => `  ${each}`)] : []),
+  ]
+  return { checks: isOfAll ? everything.checks : own, tests, advice }
+}
 
 const binaries = join(repositoryRoot, 'node_modules', '.bin')
 // The tools' launchers look up node in PATH, and must find the version in the lockfile.
@@ -48,9 +101,9 @@ function run({ command, args }: Step): string | undefined {
   return undefined
 }
 
-function check(): boolean {
-  const isShort = process.argv.includes('--no-tests')
-  for (const step of isShort ? steps.slice(0, -1) : steps) {
+function check({ checks, tests, advice }: Plan): boolean {
+  const testing = { name: 'tests', command: 'vitest', args: ['run', ...tests] }
+  for (const step of tests.length > 0 ? [...checks, testing] : checks) {
     const startMs = performance.now()
     const closingLine = run(step)
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1)
@@ -60,8 +113,23 @@ function check(): boolean {
     }
     console.log(`${step.name.padEnd(12)}${seconds.padStart(6)} s  ${closingLine}`.trimEnd())
   }
-  console.log('check passed')
+  console.log([...advice, 'check passed'].join('\n'))
   return true
 }
 
-if (!check()) process.exitCode = 1
+function main(): void {
+  const flag = { type: 'boolean' } as const
+  const options = { changed: flag, 'no-tests': flag, help: flag }
+  const { values, positionals } = parseArgs({ options, allowPositionals: true })
+  if (values.help) return void console.log(usage)
+  if (positionals.length > (values.changed ? 1 : 0)) throw new Error(usage)
+  const plan = values.changed ? planOf(changedFiles(repositoryRoot, positionals[0])) : everything
+  if (!check(values['no-tests'] ? { ...plan, tests: [] } : plan)) process.exitCode = 1
+}
+
+try {
+  main()
+} catch (error) {
+  console.error((error as Error).message)
+  process.exitCode = 2
+}

@@ -17,7 +17,11 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [check, short, files, suites]
     steps:
       - uses: actions/checkout@v6
         with:
@@ -30,4 +34,18 @@ jobs:
           node-version: 20
       # .ci/run installs SeaweedFS with it.
       - uses: mamba-org/setup-micromamba@v3
-      - run: .ci/run
+      - run: .ci/run --part ${{ matrix.part }}
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      - run: npm run build
+      - run: npm test

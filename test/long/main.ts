@@ -10,6 +10,7 @@ import { countsText, runParts, timeLine } from './runner.ts'
 
 interface Options extends Sizing {
   readonly only?: readonly string[]
+  readonly except?: readonly string[]
   readonly jobs: number
 }
 
@@ -23,6 +24,7 @@ const program = new Command('long')
   .option('--full', 'the full tier: all files, seeds, bugs, releases and platforms', false)
   .option('--first <seed>', 'the first seed of every range, or "random"', parseFirst)
   .option('--only <parts...>', 'only the parts whose names start with one of these')
+  .option('--except <parts...>', 'all but those')
   .option(
     '--scale <factor>',
     'multiplies the numbers of seeds, states and frames',
@@ -32,15 +34,17 @@ const program = new Command('long')
   .option('--jobs <count>', 'how many parts run at a time', parseCount, availableParallelism())
   .option('--record', 'save the seeds that find the known bugs', false)
   .parse()
-const { only = [''], jobs, ...sizing } = program.opts<Options>()
+const { only = [''], except = [], jobs, ...sizing } = program.opts<Options>()
 
 const all = partsOf(sizing)
-const unknown = only.find(start => !all.some(({ name }) => name.startsWith(start)))
+const unknown = [...only, ...except].find(start => !all.some(({ name }) => name.startsWith(start)))
 if (unknown !== undefined) {
   const names = all.map(({ name }) => name).join(', ')
-  program.error(`error: --only must be among ${names}; got '${unknown}'`)
+  const flag = only.includes(unknown) ? '--only' : '--except'
+  program.error(`error: ${flag} must be among ${names}; got '${unknown}'`)
 }
-const parts = all.filter(({ name }) => only.some(start => name.startsWith(start)))
+const isAmong = (name: string, starts: readonly string[]) => starts.some(it => name.startsWith(it))
+const parts = all.filter(({ name }) => isAmong(name, only) && !isAmong(name, except))
 
 const interrupt = new AbortController()
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupt.abort())
