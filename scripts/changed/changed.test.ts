@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { temporaryDirectory } from '../../packages/base/src/testing/fixture.ts'
 import { expect, test } from 'vitest'
+import { temporaryDirectory } from '../../packages/base/src/testing/fixture.ts'
 import { programs } from '../programs.ts'
 import { filesBelow } from '../repository.ts'
 import { changedFiles } from './files.ts'
@@ -37,7 +37,9 @@ test.each([
 })
 
 test('every area has files, and names suites that exist', () => {
-  const files = filesBelow(['packages', 'scripts', 'test'], ['.ts'])
+  const files = filesBelow(['packages', 'scripts', 'test'], ['.ts']).filter(
+    path => !path.endsWith('.test.ts'),
+  )
   const globs = areas.flatMap(([each]) => each)
   expect(globs.filter(glob => !files.some(path => isInArea(path, glob)))).toEqual([])
   const names = areas.flatMap(([, ...suites]) => suites.map(each => each.split(' ')))
