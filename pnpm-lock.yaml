@@ -105,9 +105,6 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../packages/cluster
-      '@klamm/console':
-        specifier: workspace:^
-        version: link:../packages/console
       '@klamm/protocol':
         specifier: workspace:^
         version: link:../packages/protocol

@@ -15,7 +15,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     cluster: ['bench/src/against/main.ts', 'brokers against Kafka, NATS, Redis or a checkout'],
     'small-writes': ['bench/src/small-writes/main.ts', 'small writes against the last release'],
     queue: ['bench/src/queues/main.ts', 'the job queue against BullMQ and pg-boss'],
-    publish: ['bench/src/publish.ts', 'the published run: queues and streams, and their pages'],
+    publish: [
+      'bench/src/publish/main.ts',
+      'measures all published comparisons, and writes the pages',
+    ],
     client: ['bench/src/clients/main.ts', 'the client against three other Kafka clients'],
     rebalances: [
       'bench/src/rebalances/main.ts',
@@ -32,24 +35,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     messages: ['test/simulation/costs/main.ts', 'the frames, flushes and timers of a service'],
     simulate: ['test/simulation/aim/main.ts', 'the seeds and seconds until simulate finds a bug'],
     'find-bugs': ['test/integration/find-bugs/main.ts', 'findBugs on twelve bugs and their twins'],
-    steps: ['bench/src/steps/main.ts', 'what a durable step costs in each mode, against 0.4.0'],
-    output: ['bench/src/output.ts', 'a thousand jobs that stream tokens to their readers'],
-    define: ['bench/src/define.ts', 'the CPU time of addBulk on a definition and on a plain queue'],
-    subscriptions: ['bench/src/subscriptions.ts', 'a subscription beside a plain queue'],
-    state: ['bench/src/state.ts', 'what state per key costs, with many keys and with one'],
-    schedule: ['bench/src/schedule.ts', 'what a million delayed jobs cost a broker'],
     endurance: ['bench/src/endurance.ts', 'the store under sustained writes with retention'],
     journal: ['bench/src/journal.ts', 'small appends with and without the journal'],
-    backup: ['bench/src/backup/main.ts', 'the cost of a backup, and restores and tiered reads'],
     erasure: ['bench/src/erasure.ts', 'the bytes that a broker rewrites after a removal'],
-    registry: ['bench/src/registry.ts', 'look-ups and registrations in the schema registry'],
-    console: ['bench/src/console.ts', "the console's pages on a large cluster"],
-    'first-record': ['bench/src/first-record.ts', 'from import to the first acknowledged record'],
     'test-cluster': ['bench/src/test-cluster/main.ts', 'a reset against a new test cluster'],
-    'disk-threads': [
-      'bench/src/disk-threads.ts',
-      "disk threads against libuv's pool and processes",
-    ],
   },
   suite: {
     long: [

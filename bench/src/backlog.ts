@@ -12,8 +12,8 @@ import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { Kafka, type Queue } from '@klamm/client'
+import type { BrokerUse, Question } from './backlog-broker-main.ts'
 import { medianOf } from './report.ts'
-import type { BrokerUse, Question } from './schedule-broker-main.ts'
 
 const groups = 10_000
 const text = 'x'.repeat(80)
@@ -25,7 +25,7 @@ class Site implements AsyncDisposable {
   #child!: ChildProcess
 
   async start(): Promise<void> {
-    const main = new URL('schedule-broker-main.ts', import.meta.url)
+    const main = new URL('backlog-broker-main.ts', import.meta.url)
     this.#child = fork(main, [this.directory], { execArgv: ['--expose-gc'] })
     const [brokers] = await once(this.#child, 'message')
     this.kafka = new Kafka({ brokers, logger: 'error' })

@@ -35,12 +35,18 @@ export function readBytesOf(pids: readonly number[]): number {
   return sumOver(pids, pid => numberIn(procFile(`${pid}/io`), 'read_bytes'))
 }
 
-/**
- * Bytes that the whole machine has sent to its disks. `writtenBytesOf` can be much more: Linux
- * counts a whole folio of the page cache, up to megabytes, when one page of it changes.
- */
-export function deviceBytes(): number {
-  return 1_024 * Number(/^pgpgout (\d+)/m.exec(procFile('vmstat'))?.[1])
+/** Returns a function that tells how busy all cores together have been since, in percent. */
+export function watchMachine(): () => number {
+  const ticks = (): { all: number; idle: number } => {
+    // User, nice, system, idle, waiting for I/O, two kinds of interrupts, and stolen by the host.
+    const fields = procFile('stat').split(/\s+/, 9).slice(1).map(Number)
+    return { all: fields.reduce((a, b) => a + b), idle: (fields[3] ?? 0) + (fields[4] ?? 0) }
+  }
+  const before = ticks()
+  return () => {
+    const { all, idle } = ticks()
+    return 100 * (1 - (idle - before.idle) / (all - before.all))
+  }
 }
 
 function sumOver(pids: readonly number[], figureOf: (pid: number) => number): number {

@@ -75,9 +75,7 @@ export async function threeGroups(session: Session): Promise<Measurement> {
     compression: 'lz4',
     rate: 2_000,
     maxInFlight: 100_000,
-    // No earlier row has run the brokers' code for consumers and groups.
     warmUpMs: 15 * session.timing.stepMs,
-    durationMs: 5 * session.timing.stepMs,
   })
   return { ...latencies, 'CPU % of a core': cpuPercent }
 }
@@ -98,8 +96,9 @@ async function atFixedRate(
     recordBytes: 1_024,
     rate: 200,
     maxInFlight: 1_000,
-    warmUpMs: timing.stepMs,
-    durationMs: 2 * timing.stepMs,
+    // At this rate, the JVM takes longer to see the calls after which it compiles a method.
+    warmUpMs: 2 * timing.loadWarmUpSteps * timing.stepMs,
+    durationMs: 5 * timing.stepMs,
     timeoutMs: 60_000,
     acks: 'all',
     compression: 'none',

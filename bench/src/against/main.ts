@@ -2,15 +2,14 @@
 // options are listed in bench/README.md.
 
 import { execFileSync } from 'node:child_process'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { commandOf, thisMachine } from '../report.ts'
+import { saveComparison } from '../comparison.ts'
+import { thisMachine } from '../report.ts'
 import { measureSystems } from './measure.ts'
 import type { Run } from './metrics.ts'
-import { saveRun, writePages } from './results-files.ts'
 import { refusal, rows } from './rows.ts'
 import { quick, type Timing, thorough } from './steady-state.ts'
-import { summariesOf, summaryTable } from './summary.ts'
+import { findingsOf, summariesOf, summaryTable } from './summary.ts'
 import { kafka } from './systems/kafka.ts'
 import { klamm, klammIn } from './systems/klamm.ts'
 import { nats } from './systems/nats.ts'
@@ -18,27 +17,23 @@ import { redis } from './systems/redis.ts'
 import type { System } from './systems/system.ts'
 
 const others: Readonly<Record<string, System>> = { kafka, nats, redis }
-const unpublished = fileURLToPath(new URL('../../node_modules/.cache/results', import.meta.url))
 
 const { values } = parseArgs({
   options: {
     against: { type: 'string', default: 'kafka' },
     checkout: { type: 'string' },
     rows: { type: 'string' },
-    name: { type: 'string' },
     rounds: { type: 'string' },
     minutes: { type: 'string' },
     'warm-up': { type: 'string' },
     'klamm-warm-up': { type: 'string' },
     quick: { type: 'boolean', default: false },
     port: { type: 'string' },
-    out: { type: 'string', default: unpublished },
-    'pages-only': { type: 'boolean', default: false },
+    out: { type: 'string' },
   },
 })
 
-if (!values['pages-only']) await measure()
-console.log(`\nwrote ${(await writePages(values.out)).join(', ')}`)
+await measure()
 // A row that hung may have left a client that still retries.
 process.exit()
 
@@ -48,35 +43,23 @@ async function measure(): Promise<void> {
   if (other === undefined) {
     fail(`--against must be one of ${Object.keys(others).join(', ')}; got '${against}'`)
   }
-  if (values.name !== undefined && !/^[a-z\d-]+$/.test(values.name)) {
-    fail(`--name must have only lowercase letters, digits and hyphens; got '${values.name}'`)
-  }
   const names = chosenRows(other)
   const rounds = positive('rounds') ?? (values.quick ? 1 : 2)
-  const endMs = (positive('minutes') ?? 14 * rounds) * 60_000
+  const endMs = (positive('minutes') ?? Number.POSITIVE_INFINITY) * 60_000
   const settings = { rounds, endMs, timingOf, minPort: positive('port') ?? 21_000 }
   // Reports a wrong option before anything is installed.
   for (const system of [klamm, other]) timingOf(system)
-  const run: Run = {
-    other: other.name,
-    name: values.name,
-    versions: await installAll(other),
-    date: new Date().toISOString().slice(0, 10),
-    command: commandOf('cluster', checkout),
-    machine: thisMachine(),
-    isQuick: values.quick,
-    rows: names,
-    results: [],
-    warmUps: [],
-  }
+  const versions = await installAll(other)
+  const run: Run = { results: [], warmUps: [] }
   // An interrupt must not leave brokers running.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
-  const save = (): void => saveRun(values.out, run)
   const chosen = rows.filter(({ name }) => names.includes(name))
-  await measureSystems({ systems: [other, klamm], rows: chosen, run, save, ...settings })
-  save()
+  await measureSystems({ systems: [other, klamm], rows: chosen, run, ...settings })
   const table = summaryTable(summariesOf(run.results, other.name), other.name)
-  console.log(`\n${run.versions.join(', ')}\n\n${table}`)
+  console.log(`\n${versions.join(', ')}; ${thisMachine()}\n\n${table}`)
+  const found = findingsOf(run, other.name)
+  for (const caveat of found.caveats) console.log(caveat)
+  if (values.out !== undefined) saveComparison(values.out, { versions, ...found })
 }
 
 function chosenRows(other: System): string[] {
@@ -98,7 +81,8 @@ function timingOf(system: System): Timing {
   const fixedSeconds = positive('klamm-warm-up')
   if (fixedSeconds !== undefined && (system === klamm || system.name === 'checkout')) {
     const steps = Math.ceil((fixedSeconds * 1_000) / usual.stepMs)
-    return { ...usual, minWarmUpSteps: steps, maxWarmUpSteps: steps }
+    const loadWarmUpSteps = Math.min(usual.loadWarmUpSteps, Math.ceil(steps / 3))
+    return { ...usual, minWarmUpSteps: steps, maxWarmUpSteps: steps, loadWarmUpSteps }
   }
   const seconds = positive('warm-up')
   if (seconds === undefined) return usual

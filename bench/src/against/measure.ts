@@ -22,8 +22,6 @@ export interface Plan {
   readonly minPort: number
   /** Receives the results. */
   readonly run: Run
-  /** Called after each row. */
-  readonly save: () => void
 }
 
 /** A row that takes this much longer than the longest warm-up hangs, and fails. */
@@ -61,7 +59,7 @@ async function startOnce({ minPort, timingOf }: Plan, system: System, shape: Sha
 }
 
 async function runRows(
-  { run, timingOf, minPort, save }: Plan,
+  { run, timingOf, minPort }: Plan,
   system: System,
   shape: Shape,
   rows: readonly Row[],
@@ -78,7 +76,7 @@ async function runRows(
     await attempt(`${name} on ${system.name}`, async () => {
       const key = { system: system.name, row: name, round }
       const wasCold = session.warmUp === undefined
-      const limitMs = timing.maxWarmUpSteps * timing.stepMs + hangMs
+      const limitMs = (timing.maxWarmUpSteps + 2 * timing.loadWarmUpSteps) * timing.stepMs + hangMs
       isMeasuring = true
       const measured = measure(session).finally(() => {
         isMeasuring = false
@@ -88,9 +86,8 @@ async function runRows(
       report(`${system.name} ${name}`, measurement)
       if (wasCold && session.warmUp !== undefined) {
         run.warmUps.push({ ...key, ...session.warmUp })
-        report(`${system.name} warm-up`, { ...session.warmUp, curve: undefined })
+        report(`${system.name} warm-up`, session.warmUp)
       }
-      save()
     })
   }
 }

@@ -1,4 +1,4 @@
-// The metrics, and the results of a run as they are saved in JSON.
+// The metrics, and the results of a run.
 
 /** Whether a higher or a lower value is better. */
 export const metrics = {
@@ -37,26 +37,9 @@ export interface WarmUp {
   readonly warmMbPerSecond: number
   /** The size of all brokers' data at the end. */
   readonly diskMb: number
-  readonly curve: readonly { readonly seconds: number; readonly mbPerSecond: number }[]
 }
 
 export interface Run {
-  /** The system that Klamm is compared with. */
-  readonly other: string
-  /** A run with a name has files of its own, and does not replace the main comparison. */
-  readonly name?: string | undefined
-  readonly versions: readonly string[]
-  readonly date: string
-  readonly command: string
-  readonly machine: string
-  readonly isQuick: boolean
-  /** All requested rows. */
-  readonly rows: readonly string[]
   readonly results: Result[]
   readonly warmUps: (WarmUp & Omit<Result, 'measurement'>)[]
-}
-
-/** The main comparison has the targets and the charts. */
-export function isMainRun({ other, name }: Run): boolean {
-  return other === 'kafka' && name === undefined
 }

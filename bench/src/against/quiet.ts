@@ -6,10 +6,13 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Timing } from './steady-state.ts'
 
 /** The machine counts as idle when it uses less than this share of a core over the interval. */
-const [idleCores, intervalMs] = [0.3, 500]
+const idleCores = 0.3
 
 /** Waits for at most one step after the writeback. Resolves to whether the machine is idle. */
-export async function untilQuiet({ stepMs }: Timing): Promise<boolean> {
+export async function untilQuiet(
+  { stepMs }: Pick<Timing, 'stepMs'>,
+  intervalMs = 500,
+): Promise<boolean> {
   const usedMs = (): number => cpus().reduce((ms, { times }) => ms + times.user + times.sys, 0)
   execFileSync('sync')
   for (let waitedMs = 0; waitedMs < stepMs; waitedMs += intervalMs) {
@@ -17,6 +20,6 @@ export async function untilQuiet({ stepMs }: Timing): Promise<boolean> {
     await sleep(intervalMs)
     if (usedMs() - beforeMs < idleCores * intervalMs) return true
   }
-  console.error('the machine did not become idle: the next row shares it with other work')
+  console.error('the machine did not become idle: other work is running')
   return false
 }

@@ -51,7 +51,7 @@ export const rows: readonly Row[] = [
   {
     name: 'produce-1k-librdkafka',
     shape: warm,
-    measure: async session => perByte(await session.steady(largeBatches, 1), largeBatches),
+    measure: async session => perByte(await session.steady(largeBatches), largeBatches),
   },
   { name: 'consume-1k', shape: warm, measure: onWarmCluster(consume) },
   produceRow('produce-100', warm, { ...usual, recordBytes: 100 }),
@@ -62,7 +62,7 @@ export const rows: readonly Row[] = [
   {
     name: 'produce-small',
     shape: warm,
-    measure: async session => perRequest(await session.steady(smallRequests, 2)),
+    measure: async session => perRequest(await session.steady(smallRequests)),
   },
   { name: 'latency', shape: warm, measure: onWarmCluster(latency) },
   { name: 'kill', shape: warm, measure: onWarmCluster(each => failOver(each, 'SIGKILL')) },
@@ -96,7 +96,7 @@ function optional(...some: readonly Row[]): Row[] {
 
 function produceRow(name: string, shape: Shape, needs: ProduceSettings): Row {
   const load = javaProducer(needs)
-  const measure = async (session: Session) => perByte(await session.steady(load, 3), load)
+  const measure = async (session: Session) => perByte(await session.steady(load), load)
   return { name, shape, needs, measure }
 }
 
@@ -104,24 +104,16 @@ function jsonRows(shape: Shape, suffix: string): Row[] {
   return ['lz4', 'zstd', 'snappy', 'gzip'].flatMap(codec =>
     (['java', 'librdkafka'] as const).map(client => {
       const load = jsonProducer(client, codec)
-      const measure = async (session: Session) => perByte(await session.steady(load, 5), load)
+      const measure = async (session: Session) => perByte(await session.steady(load), load)
       return { name: `json-${codec}-${client}${suffix}`, shape, measure }
     }),
   )
 }
 
-/** What a producer waits for in the row of this name. */
-export function durabilityOf(name: string): string {
-  const { shape, needs } = rows.find(row => row.name === name) ?? {}
-  if (shape === undefined || needs === 'nothing') return '–'
-  const copies = needs?.acks === '1' ? 1 : shape.brokers
-  return `${shape.durability === 'os' ? 'unflushed' : 'flushed'} on ${copies} of ${shape.brokers}`
-}
-
 /** For a row whose own load does not warm up the cluster. */
 function onWarmCluster(measure: Row['measure']): Row['measure'] {
   return async session => {
-    if (session.warmUp === undefined) await session.steady(usualLoad, 0)
+    if (session.warmUp === undefined) await session.steady(usualLoad)
     return measure(session)
   }
 }
@@ -135,7 +127,7 @@ export function refusal({ tool }: System, { shape, needs, reference }: Row): str
 /** The rows before it leave only records of 1 KiB. */
 async function consume(session: Session): Promise<Measurement> {
   const load = javaConsumer(usual.recordBytes)
-  return perByte(await session.fixed(load, 2), load)
+  return perByte(await session.steady(load), load)
 }
 
 async function idle({ cluster, timing }: Session): Promise<Measurement> {

@@ -14,7 +14,7 @@ import {
 import type { RunningCluster } from './systems/running.ts'
 
 /** The measured interval of a load with a fixed time. */
-const fixedSteps = 2
+const fixedSteps = 3
 
 export class Session {
   readonly cluster: RunningCluster
@@ -30,9 +30,9 @@ export class Session {
     this.startSeconds = startSeconds
   }
 
-  /** On a warm cluster, `settleSteps` let the new client and its code in the brokers warm up. */
-  async steady(load: Load, settleSteps: number): Promise<Sample[]> {
-    if (this.warmUp !== undefined) return this.fixed(load, settleSteps)
+  /** Warms up the cluster with the load, and resolves with the samples that follow. */
+  async steady(load: Load): Promise<Sample[]> {
+    if (this.warmUp !== undefined) return this.fixed(load, this.timing.loadWarmUpSteps)
     const samples = await this.#sample(load, all => warmUpState(all, this.timing) !== 'warming')
     const measured = samples.slice(-flatSteps - 1)
     const mbPerSecond = (of: readonly Sample[]): number => (perSecond(of) * load.recordBytes) / 1e6
@@ -42,10 +42,6 @@ export class Session {
       coldMbPerSecond: mbPerSecond(samples.slice(0, flatSteps + 1)),
       warmMbPerSecond: mbPerSecond(measured),
       diskMb: this.cluster.diskMb,
-      curve: samples.slice(1).map((_, i) => ({
-        seconds: growth(samples.slice(0, i + 2), 'ms') / 1_000,
-        mbPerSecond: mbPerSecond(samples.slice(i, i + 2)),
-      })),
     }
     return measured
   }

@@ -13,11 +13,23 @@ export interface Timing {
   readonly stepMs: number
   readonly minWarmUpSteps: number
   readonly maxWarmUpSteps: number
+  /** For each later load on a warm cluster, which runs code that the first did not. */
+  readonly loadWarmUpSteps: number
 }
 
 /** On two cores Kafka's climb has pauses of a minute, which a short warm-up takes for its end. */
-export const thorough: Timing = { stepMs: 4_000, minWarmUpSteps: 45, maxWarmUpSteps: 64 }
-export const quick: Timing = { stepMs: 500, minWarmUpSteps: 2, maxWarmUpSteps: 2 }
+export const thorough: Timing = {
+  stepMs: 4_000,
+  minWarmUpSteps: 45,
+  maxWarmUpSteps: 64,
+  loadWarmUpSteps: 15,
+}
+export const quick: Timing = {
+  stepMs: 500,
+  minWarmUpSteps: 2,
+  maxWarmUpSteps: 2,
+  loadWarmUpSteps: 2,
+}
 
 /** The interval that ends a warm-up and is its result. */
 export const flatSteps = 8

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { Measurement, Result } from './metrics.ts'
-import { summariesOf, wins } from './summary.ts'
+import { findingsOf, summariesOf, wins } from './summary.ts'
 
 function result(system: string, round: number, measurement: Measurement): Result {
   return { system, row: 'produce', round, measurement }
@@ -35,4 +35,14 @@ test('a round without a result for one system is ignored', () => {
 test('for some metrics a lower value is better', () => {
   expect([wins('MB/s', 2), wins('MB/s', 0.5)]).toEqual([true, false])
   expect([wins('gap ms', 2), wins('gap ms', 0.5)]).toEqual([false, true])
+})
+
+test('a Kafka that was still warming up is a caveat', () => {
+  const speeds = { seconds: 256, coldMbPerSecond: 20, warmMbPerSecond: 100, diskMb: 1 }
+  const caveatsOf = (isFlat: boolean) => {
+    const warmUps = [{ system: 'kafka', row: 'produce', round: 0, isFlat, ...speeds }]
+    return findingsOf({ results: [], warmUps }, 'kafka').caveats
+  }
+  expect(caveatsOf(true)).toEqual([])
+  expect(caveatsOf(false)).toEqual([expect.stringContaining('favour Klamm')])
 })

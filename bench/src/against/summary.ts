@@ -1,8 +1,9 @@
 // Pairs the results of two systems by round, and formats them with their ratio.
 
 import { textTable } from '@klamm/base'
+import type { Line } from '../comparison.ts'
 import { numberText, type Spread, spreadOf, spreadText } from '../report.ts'
-import { type MetricName, metrics, type Result } from './metrics.ts'
+import { type MetricName, metrics, type Result, type Run } from './metrics.ts'
 
 export interface Summary {
   readonly row: string
@@ -22,7 +23,7 @@ export function summariesOf(results: readonly Result[], system: string): Summary
 }
 
 /** Compares Klamm's row with `other`. Undefined if no round has both. */
-export function summaryOf(
+function summaryOf(
   results: readonly Result[],
   row: string,
   metric: MetricName,
@@ -45,6 +46,19 @@ export function summaryOf(
     ratio: spreadOf(pairs.map(({ own, theirs }) => own / theirs)),
     rounds: pairs.length,
   }
+}
+
+export function findingsOf(run: Run, system: string): { lines: Line[]; caveats: string[] } {
+  const lines = summariesOf(run.results, system).map(each => ({
+    title: `${each.row}: ${each.metric}`,
+    better: metrics[each.metric],
+    rounds: each.rounds,
+    values: { klamm: each.klamm.median, [system]: each.other.median },
+    ratios: { [system]: each.ratio },
+  }))
+  const wasWarm = run.warmUps.every(each => each.system !== 'kafka' || each.isFlat)
+  const caveat = "Kafka's throughput was not flat after every warm-up, which may favour Klamm."
+  return { lines, caveats: wasWarm ? [] : [caveat] }
 }
 
 export function summaryTable(summaries: readonly Summary[], other: string): string {

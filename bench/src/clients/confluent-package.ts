@@ -3,15 +3,13 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { installPeers } from '../queues/contestant.ts'
 
 const [name, version] = ['@confluentinc/kafka-javascript', '1.11.1']
-/** The addon fits one major version of Node. */
-const cache = fileURLToPath(
-  new URL(`../../node_modules/.cache/confluent-${process.versions.modules}/`, import.meta.url),
-)
+/** Checkouts share the addon, which takes minutes to compile and fits one major version of Node. */
+const cache = join(homedir(), `.cache/klamm/confluent-${process.versions.modules}/`)
 
 /** Returns the versions. The first call compiles the librdkafka that comes in the package. */
 export function installConfluent(): string {

@@ -9,7 +9,7 @@ import { benchRecords, type ConsumeLoad, type Load, partitions } from './load.ts
 import { Peer } from './peer.ts'
 
 /** By file name. The first client is compared with the others. */
-export const clients = ['klamm', 'kafkajs', 'platformatic', 'confluent'] as const
+const clients = ['klamm', 'kafkajs', 'platformatic', 'confluent'] as const
 
 export type ClientName = (typeof clients)[number]
 

@@ -8,15 +8,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { kafka } from '../against/systems/kafka.ts'
 import { klamm } from '../against/systems/klamm.ts'
+import { lastRelease } from '../against/systems/last-release.ts'
 import type { System } from '../against/systems/system.ts'
-import { lastRelease } from '../queues/klamm-variants.ts'
+import { type Line, saveComparison } from '../comparison.ts'
 import { commandOf, thisMachine } from '../report.ts'
 import { Brokers } from './brokers.ts'
 import { recovers } from './recovery.ts'
 import { Service, serviceWorks } from './service.ts'
 import type { Settings } from './site.ts'
 import { fillTopics, replayTurn, storedTopics, warmUp } from './topics.ts'
-import { type Row, type Turn, tableOf, turnText } from './turn.ts'
+import { linesOf, type Row, type Turn, tableOf, turnText } from './turn.ts'
 import { type Source, sources, Volume } from './volume.ts'
 
 const { values } = parseArgs({
@@ -28,6 +29,8 @@ const { values } = parseArgs({
     scale: { type: 'string', default: '1' },
     'fill-speed': { type: 'string', default: '1' },
     wait: { type: 'string', default: '0' },
+    'warm-up': { type: 'string', default: '45' },
+    out: { type: 'string' },
     data: { type: 'string' },
     'node-flag': { type: 'string', multiple: true, default: [] },
   },
@@ -42,6 +45,7 @@ const from = listOf('from', sources)
 /** The service has no rows for the plain disk, unless nothing else is asked for. */
 const serviceFrom = from.length === 1 ? from : from.filter(source => source !== 'disk')
 const [rounds, waitSeconds] = [numberOf('rounds', 1, 100), numberOf('wait', 0, 3_600)]
+const warmUpMs = 1_000 * numberOf('warm-up', 0, 3_600)
 const sizes = { scale: numberOf('scale', 0.02, 100), fillSpeed: numberOf('fill-speed', 0.1, 20) }
 if (klamms.length === 0 && topics.length === 0) fail('Kafka has only the rows large and small')
 
@@ -57,16 +61,21 @@ const settings: Settings = {
 }
 
 console.log(`\`${commandOf('cold-reads', values.data)}\` on ${thisMachine()}\n`)
-for (const system of topics.length > 0 ? systems : klamms)
-  console.log(`- ${system.name}: ${await system.install()}`)
-console.log()
+const versions: string[] = []
+for (const system of topics.length > 0 ? systems : klamms) versions.push(await system.install())
+console.log(`${versions.join(', ')}\n`)
 
+const lines: Line[] = []
 if (topics.length > 0) {
   const rows = await measure(systems, topics, from, async (system, stack) => {
     const brokers = stack.use(await Brokers.start(system, settings))
     await fillTopics(brokers)
-    return { warmUp: () => warmUp(brokers), turn: (...row) => replayTurn(brokers, ...row) }
+    return {
+      warmUp: () => warmUp(brokers, warmUpMs),
+      turn: (...row) => replayTurn(brokers, ...row),
+    }
   })
+  lines.push(...linesOf(rows))
   console.log(tableOf(rows, { system: systems.includes(kafka) ? 'kafka' : 'release' }))
 }
 if (ofService.length > 0 && klamms.length > 0) {
@@ -75,8 +84,10 @@ if (ofService.length > 0 && klamms.length > 0) {
     await service.fill()
     return service
   })
+  lines.push(...linesOf(rows))
   console.log(tableOf(rows, { source: 'cached' }))
 }
+if (values.out !== undefined) saveComparison(values.out, { versions, lines })
 for (const system of works.includes('recovery') ? klamms : []) {
   await using brokers = await Brokers.start(system, settings)
   await fillTopics(brokers)
@@ -127,7 +138,7 @@ function listOf<const Name extends string>(
 }
 
 function numberOf(
-  flag: 'rounds' | 'scale' | 'fill-speed' | 'wait',
+  flag: 'rounds' | 'scale' | 'fill-speed' | 'wait' | 'warm-up',
   min: number,
   max: number,
 ): number {

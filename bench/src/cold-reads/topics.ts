@@ -3,7 +3,6 @@
 
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Producer } from '@klamm/client'
 import { Trickle } from '../queues/service/trickle.ts'
@@ -96,11 +95,14 @@ export async function replay(
   return (await run('kcat', [...args, ...configs.flatMap(each => ['-X', each])], stop)).length
 }
 
-/** Brokers that were started on kept data have not compiled their code yet. */
-export async function warmUp(brokers: Brokers): Promise<void> {
+/** Replays both topics beside sends, at least once, so that the brokers compile that code. */
+export async function warmUp(brokers: Brokers, ms: number): Promise<void> {
   await using producer = brokers.kafka.producer()
   const sends = new Trickle(500, n => sendLive(producer, n))
-  await Promise.all([sleep(5_000), replay(brokers, 'small').then(() => replay(brokers, 'large'))])
+  const endMs = performance.now() + ms
+  do {
+    for (const topic of storedTopics) await replay(brokers, topic)
+  } while (performance.now() < endMs)
   await sends.stop()
 }
 

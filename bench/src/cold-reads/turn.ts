@@ -1,5 +1,6 @@
 // One measurement of one row on one system, and the table of all of them.
 
+import { type Line, lineOf } from '../comparison.ts'
 import { readBytesOf } from '../processes.ts'
 import {
   markdownTable,
@@ -66,6 +67,20 @@ const titleOf = ({ work, source, system }: Row): string => `${work}-${source}, $
 export function turnText(row: Row, turn: Turn): string {
   const cells = Object.entries(figures).map(([name, of]) => `${name} ${cellOf(of(turn))}`)
   return `${titleOf(row)}: ${cells.join('; ')}`
+}
+
+/** The figures that are published. */
+export function linesOf(rows: readonly Row[]): Line[] {
+  return [...Map.groupBy(rows, row => `${row.work}, ${row.source}`)].flatMap(([title, some]) => {
+    const line = (name: string, of: (turn: Turn) => number): Line =>
+      lineOf(
+        `${title}: ${name}`,
+        'less',
+        some.map(({ system, turns }) => [system, turns.map(of)]),
+      )
+    const read = some[0]?.source === 'disk' ? [line('MB read', turn => turn.readMb)] : []
+    return [line('seconds', turn => turn.seconds), line('p99 ms', p99Of), ...read]
+  })
 }
 
 /** Medians, and ratios to the row that differs only by `base`. The warnings follow. */

@@ -1,5 +1,4 @@
-// BullMQ on ioredis. Completed jobs are removed, as its production guide advises, except in the
-// aged load, where it keeps as many as Klamm.
+// BullMQ on ioredis. Completed jobs are removed, as its production guide advises.
 
 import {
   type BenchQueue,
@@ -44,8 +43,10 @@ export async function bullMqQueue(
   connection: object,
   forAdding: object = connection,
 ): Promise<BenchQueue> {
-  const removeOnComplete = name === 'aged' || name === 'beside' ? 100_000 : true
-  const queue = new Queue(name, { connection: forAdding, defaultJobOptions: { removeOnComplete } })
+  const queue = new Queue(name, {
+    connection: forAdding,
+    defaultJobOptions: { removeOnComplete: true },
+  })
   await queue.waitUntilReady()
   return {
     add: payload => queue.add('job', payload),

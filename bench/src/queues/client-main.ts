@@ -21,14 +21,13 @@ export type Step =
       readonly parallel: number
       readonly perCall: number
       readonly hasIds?: true
-      readonly delayMs?: number | undefined
     }
   /** Handles the jobs of the last `add`. */
   | { readonly kind: 'process'; readonly concurrency: number; readonly hasResults?: true }
   /** Adds jobs at a steady rate for an idle worker. */
   | { readonly kind: 'latency'; readonly perSecond: number }
   /** Starts a worker on each queue that keeps running, for the jobs of all instances. */
-  | { readonly kind: 'serve'; readonly concurrency: number; readonly listsJobs?: true }
+  | { readonly kind: 'serve'; readonly concurrency: number }
   /** Adds jobs at random times to random queues, and numbers them from `first`. */
   | {
       readonly kind: 'scatter'
@@ -37,9 +36,7 @@ export type Step =
       /** From the time that a job was `due`, latency includes the wait for a busy client. */
       readonly timedFrom: 'call' | 'due'
     }
-  /** Adds jobs at a steady rate, without waiting for the previous one, to each queue in turn. */
-  | { readonly kind: 'trickle'; readonly perSecond: number; readonly delayMs: number }
-  /** Returns how many jobs the worker of `serve` has handled. */
+  /** Returns the jobs that the workers of `serve` have handled. */
   | { readonly kind: 'handled' }
   | { readonly kind: 'unfinished' }
 
@@ -51,9 +48,9 @@ export interface Timing {
   readonly cpuMs: number
   /** For each job, from the call of `add`: to its handler in `latency`, to its end otherwise. */
   readonly latenciesMs?: readonly number[]
-  /** The answer to `handled` and `unfinished`. */
+  /** The answer to `unfinished`. */
   readonly count?: number
-  /** With `listsJobs`, the jobs that were handled since the last `handled`. */
+  /** The jobs that were handled since the last `handled`. */
   readonly numbers?: readonly number[]
 }
 
@@ -71,7 +68,6 @@ function payloadOf(n: number, bytes: number): Payload {
 }
 
 const queues = {} as Record<Purpose, BenchQueue>
-let served = 0
 const servedNumbers: number[] = []
 
 class Stopwatch {
@@ -113,8 +109,8 @@ class Handled {
 }
 
 async function add(step: Step & { kind: 'add' }, jobs: number, bytes: number): Promise<Timing> {
-  const { parallel, perCall, hasIds, delayMs } = step
-  const queue = queues.aged ?? queues.throughput
+  const { parallel, perCall, hasIds } = step
+  const queue = queues.throughput
   let next = 0
   const payload = (): Payload => payloadOf(next++, bytes)
   const loop = async (): Promise<void> => {
@@ -123,7 +119,7 @@ async function add(step: Step & { kind: 'add' }, jobs: number, bytes: number): P
       const ids = hasIds && Array.from({ length }, () => randomUUID())
       await (perCall === 1
         ? queue.add(payload())
-        : queue.addBulk(Array.from({ length }, payload), ids, delayMs))
+        : queue.addBulk(Array.from({ length }, payload), ids))
     }
   }
   const stopwatch = new Stopwatch()
@@ -180,26 +176,6 @@ async function latency(perSecond: number, jobs: number, bytes: number): Promise<
   return { ...timing, latenciesMs }
 }
 
-async function trickle(
-  { perSecond, delayMs }: Step & { kind: 'trickle' },
-  jobs: number,
-  bytes: number,
-): Promise<Timing> {
-  const stopwatch = new Stopwatch()
-  const firstMs = performance.now() + delayMs
-  const adds: Promise<number>[] = []
-  const all = Object.values(queues)
-  for (let n = 0; n < jobs; n++) {
-    const waitMs = firstMs + (1_000 * n) / perSecond - performance.now()
-    if (waitMs > 0) await sleep(waitMs)
-    const startMs = performance.now()
-    const queue = all[n % all.length] as BenchQueue
-    adds.push(queue.add(payloadOf(n, bytes)).then(() => performance.now() - startMs))
-  }
-  const latenciesMs = await Promise.all(adds)
-  return { ...stopwatch.read(), latenciesMs }
-}
-
 async function scatter(
   { first, durationMs, timedFrom }: Step & { kind: 'scatter' },
   jobs: number,
@@ -239,8 +215,6 @@ async function run(request: Request): Promise<Timing> {
       return work(request, jobs)
     case 'latency':
       return latency(request.perSecond, jobs, bytes)
-    case 'trickle':
-      return trickle(request, jobs, bytes)
     case 'scatter':
       return scatter(request, jobs, bytes)
     case 'open':
@@ -249,12 +223,11 @@ async function run(request: Request): Promise<Timing> {
     case 'serve':
       for (const queue of Object.values(queues))
         await queue.work(request.concurrency, ({ n }) => {
-          served += 1
-          if (request.listsJobs) servedNumbers.push(n)
+          servedNumbers.push(n)
         })
       return stopwatch.read()
     case 'handled':
-      return { ...stopwatch.read(), count: served, numbers: servedNumbers.splice(0) }
+      return { ...stopwatch.read(), numbers: servedNumbers.splice(0) }
     case 'unfinished': {
       let count = 0
       for (const queue of Object.values(queues)) count += await queue.unfinished()

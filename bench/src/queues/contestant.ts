@@ -17,7 +17,7 @@ export interface BenchQueue {
   /** Resolves when the server has stored the job. */
   add(payload: Payload): Promise<unknown>
   /** `ids` are chosen by the caller, so the server must check them for duplicates. */
-  addBulk(payloads: readonly Payload[], ids?: readonly string[], delayMs?: number): Promise<unknown>
+  addBulk(payloads: readonly Payload[], ids?: readonly string[]): Promise<unknown>
   /** Starts one worker, which holds at most `concurrency` jobs at a time. */
   work(concurrency: number, handle: (payload: Payload) => unknown): Promise<BenchWorker>
   /** The number of jobs that the server does not have as completed. */
@@ -32,8 +32,7 @@ export interface BenchWorker {
   close(): Promise<void>
 }
 
-/** `aged` and `beside` keep 100,000 completed jobs. pg-boss has neither, and no delays. */
-export type Purpose = 'throughput' | 'latency' | 'aged' | 'beside' | `queue-${number}`
+export type Purpose = 'throughput' | 'latency' | `queue-${number}`
 
 /** One of the processes that use the same queue. */
 export interface Instance {
@@ -50,9 +49,12 @@ export type Contestant = (
 ) => Promise<BenchQueue>
 
 /** The argument of `addBulk`, for Klamm and BullMQ. */
-export function bulkJobs(...[payloads, ids, delay]: Parameters<BenchQueue['addBulk']>) {
-  const delayed = delay === undefined ? undefined : { delay }
-  return payloads.map((data, i) => ({ name: 'job', data, opts: ids ? { jobId: ids[i] } : delayed }))
+export function bulkJobs(...[payloads, ids]: Parameters<BenchQueue['addBulk']>) {
+  return payloads.map((data, i) => ({
+    name: 'job',
+    data,
+    opts: ids ? { jobId: ids[i] } : undefined,
+  }))
 }
 
 /** Counts the `completed` events of a worker. */

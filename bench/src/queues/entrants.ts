@@ -5,13 +5,13 @@ import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { rolldown } from 'rolldown'
 import { installationOf, klamm, klammIn } from '../against/systems/klamm.ts'
+import { lastRelease } from '../against/systems/last-release.ts'
 import { redis } from '../against/systems/redis.ts'
 import { RunningCluster } from '../against/systems/running.ts'
 import type { Shape, System } from '../against/systems/system.ts'
 import { Peer } from '../clients/peer.ts'
 import type { Request, Timing } from './client-main.ts'
 import type { Purpose } from './contestant.ts'
-import { lastRelease, reclaimingOff } from './klamm-variants.ts'
 import { postgres } from './postgres.ts'
 import { currentRedis, jetStream, rabbitMq } from './replicated-servers.ts'
 
@@ -36,7 +36,6 @@ export const usualEntrants: readonly Entrant[] = [
 export const furtherEntrants: readonly Entrant[] = [
   { name: 'bullmq-on-klamm', client: 'bullmq-on-klamm', server: klamm },
   { name: 'klamm-3', client: 'klamm', server: klamm, brokers: 3 },
-  { name: 'reclaiming-off', client: 'klamm', server: reclaimingOff },
   { name: 'release', client: 'klamm', server: lastRelease },
 ]
 
@@ -120,7 +119,7 @@ export function startWithClient(
 export function startService(
   stack: AsyncDisposableStack,
   entrant: Entrant,
-  purposes: readonly Purpose[] = ['latency'],
+  purposes: readonly Purpose[],
 ): Promise<Running> {
   if (entrant.client !== 'klamm') return start(stack, entrant, 'fsync', 3, purposes)
   const server = embeddedServer(entrant.server, 3)

@@ -7,8 +7,6 @@ export interface Plan {
   /** Default: the load's own number. */
   readonly rounds: number | undefined
   readonly isQuick: boolean
-  /** Multiplies the numbers of jobs in `aged` and `background`. */
-  readonly scale: number
 }
 
 export interface Row {
@@ -17,8 +15,6 @@ export interface Row {
   readonly better: 'more' | 'less'
   /** Of the values of all rounds together. Default: their median. */
   readonly percentile?: number
-  /** For a cost that only some rounds pay, which their median would hide. */
-  readonly isMean?: true
 }
 
 /** One system's values in one round. */

@@ -2,7 +2,7 @@
 // and memory are sums over the instances and the servers.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { anonymousMbOf, cpuSecondsOf } from '../processes.ts'
+import { anonymousMbOf, cpuSecondsOf, watchMachine } from '../processes.ts'
 import { roundsOf } from '../rounds.ts'
 import { type Entrant, type Running, startService } from './entrants.ts'
 import { type Figure, figuresOf, type Plan, type Row } from './figures.ts'
@@ -13,14 +13,22 @@ const concurrency = 20
 /** A job that is not completed this long after the last `add` is lost. */
 const lostAfterMs = 60_000
 
-/** With these, three rounds of six systems take seven minutes. */
-const fullSeconds = { warmUp: 18, settle: 3, at1: 9, at30: 4, at300: 7 }
-const quickSeconds = { warmUp: 8, settle: 2, at1: 6, at30: 4, at300: 4 }
+/** With these, three rounds have 1,350 adds for the p99 at 30 jobs a second. */
+const fullSeconds = { warmUp: 30, settle: 3, at1: 9, at30: 15, at300: 7 }
+const quickSeconds = { warmUp: 2, settle: 1, at1: 3, at30: 2, at300: 2 }
 
-const less = (title: string): Row => ({
-  title: `${queues.length} queues, ${title}`,
-  better: 'less',
-})
+const less = (title: string): Row => ({ title, better: 'less' })
+
+function rowsAt(rate: number, cost: Cost): [Row, number | readonly number[]][] {
+  const at = (title: string): Row => less(`${rate} jobs/s: ${title}`)
+  return [
+    // From the cost per job, so that a system that falls behind does not look cheaper.
+    [at('CPU, % of a core'), (cost.microsPerJob * rate) / 10_000],
+    [{ ...at('p50 of add, ms'), percentile: 50 }, cost.latenciesMs],
+    [{ ...at('p99 of add, ms'), percentile: 99 }, cost.latenciesMs],
+    [at('machine busy, %'), cost.busyPercent],
+  ]
+}
 
 export async function measureManyQueues(
   entrants: readonly Entrant[],
@@ -46,9 +54,8 @@ export async function measureManyQueues(
       const heavy = await service.load(300, seconds.at300)
       const measured = figuresOf(service.name, round, [
         [less('1 job/s: CPU, % of a core'), light[i]?.percentOfCore ?? Number.NaN],
-        [less('30 jobs/s: CPU per job, µs'), medium.microsPerJob],
-        [less('300 jobs/s: CPU per job, µs'), heavy.microsPerJob],
-        [{ ...less('300 jobs/s: p99 of add, ms'), percentile: 99 }, heavy.latenciesMs],
+        ...rowsAt(30, medium),
+        ...rowsAt(300, heavy),
         [less('300 jobs/s: anonymous memory, MB'), heavy.memoryMb],
       ])
       figures.push(...measured)
@@ -61,6 +68,8 @@ export async function measureManyQueues(
 
 interface Cost {
   readonly percentOfCore: number
+  /** Of all cores while the jobs were added, whichever processes used them. */
+  readonly busyPercent: number
   readonly microsPerJob: number
   readonly latenciesMs: readonly number[]
   /** From the planned end of the load until its last job was added and handled. */
@@ -80,7 +89,7 @@ export class Service {
 
   static async start(stack: AsyncDisposableStack, entrant: Entrant): Promise<Service> {
     const system = await startService(stack, entrant, queues)
-    const serve = { kind: 'serve', concurrency, listsJobs: true } as const
+    const serve = { kind: 'serve', concurrency } as const
     await Promise.all(system.clients.map(client => client.ask(serve)))
     return new Service(system)
   }
@@ -93,9 +102,11 @@ export class Service {
     const missing = new Set(Array.from({ length: jobs * clients.length }, () => this.#added++))
     const step = { kind: 'scatter', jobs, bytes: jobBytes, durationMs: 1_000 * seconds } as const
     const [startMs, cpuBefore] = [performance.now(), cpuSecondsOf(pids)]
+    const busySince = watchMachine()
     const timings = await Promise.all(
       clients.map((client, i) => client.ask({ ...step, timedFrom, first: first + i * jobs })),
     )
+    const busyPercent = busySince()
     await this.#untilNone('handled', async () => {
       const answers = await Promise.all(clients.map(client => client.ask({ kind: 'handled' })))
       for (const n of answers.flatMap(({ numbers = [] }) => numbers)) missing.delete(n)
@@ -105,6 +116,7 @@ export class Service {
     cluster.check()
     return {
       percentOfCore: (100 * cpuMs) / (performance.now() - startMs),
+      busyPercent,
       behindMs: performance.now() - startMs - step.durationMs,
       microsPerJob: (1_000 * cpuMs) / (this.#added - first),
       latenciesMs: timings.flatMap(({ latenciesMs = [] }) => latenciesMs),

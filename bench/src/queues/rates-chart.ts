@@ -1,6 +1,6 @@
 // Draws latency against rate as SVG, with a panel for each percentile.
 
-import { svgOf } from '../against/charts.ts'
+import { type EChartsOption, init } from 'echarts'
 import type { Curve } from './rates-page.ts'
 
 const colors = ['#2a7f62', '#c0562f', '#3b6fb6', '#8e5aa8', '#b8901a', '#8a8f98', '#222']
@@ -54,4 +54,12 @@ export function ratesChart(curves: readonly Curve[]): string {
       })),
     ),
   })
+}
+
+function svgOf(height: number, option: EChartsOption): string {
+  const chart = init(null, null, { renderer: 'svg', ssr: true, width: 900, height })
+  chart.setOption({ animation: false, backgroundColor: '#fff', ...option })
+  const svg = chart.renderToSVGString()
+  chart.dispose()
+  return svg
 }

@@ -45,14 +45,15 @@ export function curvesOf(turns: readonly Turn[]): Curve[] {
 }
 
 export function ratesTable(curves: readonly Curve[]): string {
-  const rows = curves.flatMap(({ system, durability, points }) =>
-    points.map(({ rate, p50Ms, p99Ms, isSustained }) => [
-      system,
-      ...[rate, p50Ms, p99Ms].map(numberText),
-      isSustained ? 'yes' : '**no**',
-      durability,
-    ]),
-  )
-  const heads = ['system', 'jobs/s', 'p50 of add, ms', 'p99 of add, ms', 'keeps up', 'durability']
-  return markdownTable(heads, rows)
+  const rates = new Set(curves.flatMap(({ points }) => points.map(({ rate }) => rate)))
+  const cellOf = (point: Point | undefined): string => {
+    if (point === undefined) return '–'
+    const text = `${numberText(point.p50Ms)} / ${numberText(point.p99Ms)}`
+    return point.isSustained ? text : `${text}, falls behind`
+  }
+  const rows = [...rates].map(rate => [
+    `${rate} jobs/s`,
+    ...curves.map(({ points }) => cellOf(points.find(point => point.rate === rate))),
+  ])
+  return markdownTable(['p50 / p99 of add, ms', ...curves.map(({ system }) => system)], rows)
 }

@@ -17,7 +17,7 @@ export async function measureRates(
   entrants: readonly Entrant[],
   { rounds, isQuick }: Plan,
 ): Promise<Turn[]> {
-  const [warmUpSeconds, turnSeconds] = isQuick ? [6, 3] : [20, 10]
+  const [warmUpSeconds, turnSeconds] = isQuick ? [1, 2] : [20, 10]
   const turns: Turn[] = []
   for (const { round, subjects } of roundsOf(entrants, { rounds: rounds ?? (isQuick ? 1 : 3) })) {
     for (const entrant of subjects) {
@@ -27,7 +27,7 @@ export async function measureRates(
       const service = await Service.start(stack, entrant)
       const { name: system, durability = 'unknown' } = entrant
       await service.load(warmUpRate, warmUpSeconds)
-      for (const rate of rates) {
+      for (const rate of isQuick ? rates.slice(0, 2) : rates) {
         const { latenciesMs, behindMs } = await service.load(rate, turnSeconds, 'due')
         const [p50Ms, p99Ms] = [percentileOf(latenciesMs, 50), percentileOf(latenciesMs, 99)]
         const turn = { system, durability, round, rate, p50Ms, p99Ms, behindMs }

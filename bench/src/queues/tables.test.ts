@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest'
+import { tableOf } from '../comparison.ts'
 import { figuresOf, type Row } from './figures.ts'
-import { linesOf, tableOf } from './tables.ts'
+import { linesOf } from './tables.ts'
 
 const speed: Row = { title: 'jobs/s', better: 'more' }
 const p99: Row = { title: 'p99', better: 'less', percentile: 99 }
 const upTo = (last: number) => Array.from({ length: last }, (_, i) => last - i)
 
-test('ratios are taken within a round, and are bold where Klamm is worse', () => {
+test('ratios are taken within a round, and the best figure is bold', () => {
   const table = tableOf(
     linesOf([
       ...figuresOf('klamm', 0, [[speed, 400]]),
@@ -17,8 +18,8 @@ test('ratios are taken within a round, and are bold where Klamm is worse', () =>
       ...figuresOf('bullmq', 0, [[p99, [33]]]),
     ]),
   )
-  expect(table).toContain('| jobs/s | 500 | 200 | 3.0 (2.0 to 4.0) | 2 |')
-  expect(table).toContain('| p99 | 99.0 | 33.0 | **3.0** | 1 |')
+  expect(table).toContain('| jobs/s | **500** | 200 (2.0–4.0) |')
+  expect(table).toContain('| p99 | 99 | **33** |')
 })
 
 test('a percentile is of the values of all rounds, so one slow round shows', () => {

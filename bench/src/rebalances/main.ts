@@ -2,17 +2,23 @@
 // partition of 200, on four clients. bench/README.md has the method.
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
 import { siblingUrl } from '@klamm/base/node'
 import { type Cluster, startCluster } from '@klamm/cluster'
-import { klamm } from '../against/systems/klamm.ts'
 import { freePorts } from '../against/systems/running.ts'
-import { installConfluent } from '../clients/confluent-package.ts'
+import { installClients } from '../clients/install.ts'
 import { Peer } from '../clients/peer.ts'
+import { type Line, lineOf, saveComparison, tableOf } from '../comparison.ts'
+import { thisMachine } from '../report.ts'
 import { interleave } from '../rounds.ts'
 import type { Task } from './client-main.ts'
 import { delayingProxy } from './delaying-proxy.ts'
 import { members } from './members.ts'
 
+const { values, positionals: chosen } = parseArgs({
+  options: { out: { type: 'string' }, quick: { type: 'boolean', default: false } },
+  allowPositionals: true,
+})
 const names = Object.keys(members)
 const topic = 'bench'
 const fetchApiKey = 1
@@ -38,15 +44,8 @@ function peersIn(stack: DisposableStack): Peer<Task, number[]>[] {
   return names.map(name => stack.adopt(new Peer(entry, [name]), peer => peer.kill('SIGKILL')))
 }
 
-function print(columns: string, rows: readonly (readonly number[])[], digits: number): void {
-  console.log(`\n| client | ${columns} |`)
-  for (const [i, row] of rows.entries()) {
-    console.log(`| ${names[i]} | ${row.map(each => each.toFixed(digits)).join(' | ')} |`)
-  }
-}
-
 /** The groups mostly wait, so all run at the same time on the same messages. */
-async function deploy(): Promise<void> {
+async function deploy(): Promise<Line[]> {
   await using cluster = await clusterWith(24)
   using stack = new DisposableStack()
   const brokers = [...cluster.bootstrapServers]
@@ -61,10 +60,17 @@ async function deploy(): Promise<void> {
     })
     await producer.send({ topic, messages })
   }
-  print('longest delay, ms | mean delay, ms | repeats | missing', await results, 0)
+  const figures = await results
+  return ['longest delay, ms', 'mean delay, ms', 'repeats', 'missing'].map((title, n) =>
+    lineOf(
+      `deploy: ${title}`,
+      'less',
+      names.map((name, i) => [name, figures[i]?.slice(n, n + 1) ?? []]),
+    ),
+  )
 }
 
-async function busy(): Promise<void> {
+async function busy(): Promise<Line[]> {
   const port = await freePorts(24_000, 1)
   let firstFetchMs = 0
   const proxyPort = await delayingProxy(port, 40, request => {
@@ -76,28 +82,32 @@ async function busy(): Promise<void> {
     'advertised.listeners': `PLAINTEXT://${brokers}`,
   })
   using stack = new DisposableStack()
-  const count = 60_000
+  const [count, rounds] = values.quick ? [2_000, 1] : [60_000, 3]
   const messages = Array(count).fill({ partition: 7, value: Buffer.alloc(1_000) })
   await cluster.client().producer({ batchBytes: 16_384 }).send({ topic, messages })
-  const turns = await interleave(peersIn(stack), { rounds: 3 }, async (peer, round) => {
+  const turns = await interleave(peersIn(stack), { rounds }, async (peer, round) => {
     firstFetchMs = 0
     const groupId = `g${peer.pid}-${round}`
     const [endMs = 0] = await peer.ask({ kind: 'busy', brokers, topic, count, groupId })
     return count / (endMs - firstFetchMs)
   })
-  print(
-    'MB/s: least | median | most',
-    turns.map(each => each.sort((a, b) => a - b)),
-    1,
-  )
+  return [
+    lineOf(
+      'busy: MB/s',
+      'more',
+      names.map((name, i) => [name, turns[i] ?? []]),
+    ),
+  ]
 }
 
-const chosen = process.argv.slice(2)
 if (chosen.some(name => name !== 'deploy' && name !== 'busy')) {
   console.error('unknown load; the loads are deploy, busy')
   process.exit(2)
 }
-console.log(await klamm.install(), installConfluent())
+const versions = await installClients()
+const lines: Line[] = []
 for (const load of [deploy, busy])
-  if (chosen.length === 0 || chosen.includes(load.name)) await load()
+  if (chosen.length === 0 || chosen.includes(load.name)) lines.push(...(await load()))
+console.log(`${versions.join(', ')}; ${thisMachine()}\n\n${tableOf(lines)}`)
+if (values.out !== undefined) saveComparison(values.out, { versions, lines })
 process.exit()

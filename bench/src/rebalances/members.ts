@@ -72,9 +72,9 @@ const confluent: Join = async ({ brokers, groupId, topic }, handle) => {
 }
 
 export const members = {
-  "Klamm, defaults '0.8'": klamm('0.8'),
-  Klamm: klamm(),
-  KafkaJS: kafkajs,
-  '@platformatic/kafka': platformatic,
-  Confluent: confluent,
+  klamm: klamm('0.8'),
+  'klamm-old-defaults': klamm(),
+  kafkajs,
+  platformatic,
+  confluent,
 }

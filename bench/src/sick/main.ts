@@ -1,6 +1,6 @@
 // What one sick instance of three costs the other two, on Klamm, Apache Kafka and NATS JetStream.
 //
-//   npm run bench -- sick [SYSTEM…] [FAULT…] [ROLE…] [--out DIRECTORY] [--note TEXT]
+//   npm run bench -- sick [SYSTEM…] [FAULT…] [ROLE…]
 //   npm run bench -- sick --healthy MINUTES [--hogs COUNT]
 
 import { mkdtempSync } from 'node:fs'
@@ -9,19 +9,18 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { isInNamespaces, runInNamespaces } from '../../../scripts/hosts/namespaces.ts'
 import { VethNetwork } from '../../../scripts/hosts/veth-network.ts'
-import { thisMachine } from '../report.ts'
 import { faults } from './faults.ts'
 import { missesOf } from './figures.ts'
 import { demotionsOn, staysHealthy } from './healthy.ts'
 import { Hosts, hostIds } from './hosts.ts'
-import { cellsOf, pageOf, type Row, save } from './results.ts'
+import { cellsOf, pageOf, type Row } from './results.ts'
 import { type Subject, subjects } from './subjects.ts'
 import { roles, runTrial, warmUp } from './trial.ts'
 
 const text = { type: 'string' } as const
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { out: text, note: text, healthy: text, hogs: text },
+  options: { healthy: text, hogs: text },
 })
 const names: readonly string[] = [...[...subjects, ...faults].map(({ name }) => name), ...roles]
 const unknown = positionals.find(name => !names.includes(name))
@@ -62,7 +61,6 @@ if (minutes === undefined) {
 async function measure(subject: Subject): Promise<Row[]> {
   const system = subject.name
   const version: string = JSON.parse(process.env.SICK_VERSIONS ?? '{}')[system]
-  const conditions = `${thisMachine()}. ${values.note ?? ''}`.trim()
   const rows: Row[] = []
   await using hosts = new Hosts(network)
   for (const role of chosen(roles)) {
@@ -76,9 +74,8 @@ async function measure(subject: Subject): Promise<Row[]> {
           await warmUp(hosts)
         }
         const trial = await runTrial(hosts, fault, role)
-        const row = { system, fault: fault.name, role, ...trial, version, conditions }
+        const row = { system, fault: fault.name, role, ...trial, version }
         console.error([...demotionsOn(hosts), [fault.name, ...cellsOf(row)].join(' | ')].join('\n'))
-        if (values.out !== undefined) save(values.out, row)
         rows.push(row)
       } catch (error) {
         console.error(`${name} could not be measured:`, error)

@@ -1,8 +1,6 @@
-// The results page, and the file of trials from which it is made.
+// Formats the trials as a page.
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { markdownTable, numberText } from '../report.ts'
+import { markdownTable, numberText, thisMachine } from '../report.ts'
 import { faults } from './faults.ts'
 import { missesOf, type Time } from './figures.ts'
 import { subjects } from './subjects.ts'
@@ -13,8 +11,6 @@ export interface Row extends Trial {
   readonly fault: string
   readonly role: Role
   readonly version: string
-  /** The machine, and what else ran on it. */
-  readonly conditions: string
 }
 
 const columns = [
@@ -55,24 +51,12 @@ export function pageOf(unsorted: readonly Row[]): string {
   })
   const parts = [
     '# One sick instance',
-    'Written by `npm run bench -- sick --out bench`; see the [method and the target]' +
-      '(README.md#one-sick-instance).\nEach row is one trial. Times are those of `add` on the ' +
+    'Each row is one trial. Times are those of `add` on the ' +
       'two healthy instances, in ms. "Over" means that adds were still\nwaiting when the fault ' +
       "ended. The load is the machine's load average.",
-    ...new Set(rows.map(row => row.conditions)),
+    thisMachine(),
     markdownTable(['system', 'version', 'trials that met the target'], totals),
     ...tables,
   ]
   return `${parts.join('\n\n')}\n`
-}
-
-/** Replaces the same trial in the results in `directory`, and keeps the others. */
-export function save(directory: string, row: Row): void {
-  const file = join(directory, 'sick.json')
-  const keyOf = ({ system, fault, role }: Row): string => `${system} ${fault} ${role}`
-  const stored: Row[] = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : []
-  const rows = [...stored.filter(each => keyOf(each) !== keyOf(row)), row]
-  mkdirSync(directory, { recursive: true })
-  writeFileSync(file, `[\n${rows.map(each => JSON.stringify(each)).join(',\n')}\n]\n`)
-  writeFileSync(join(directory, 'RESULTS-sick.md'), pageOf(rows))
 }

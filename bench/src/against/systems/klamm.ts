@@ -26,11 +26,21 @@ export function klammIn(checkout: string, name: string): System {
       // In a child process: the bundler retains hundreds of MB, which would slow down spawning
       // brokers.
       const options = { cwd: checkout, encoding: 'utf8' } as const
-      command = execFileSync(process.execPath, [release, installationOf(name)], options).trim()
+      const directory = installationOf(name)
+      command =
+        process.env.KLAMM_BENCH_INSTALLED === directory
+          ? join(directory, 'node_modules/klamm/klamm.js')
+          : execFileSync(process.execPath, [release, directory], options).trim()
       return `Klamm ${commitOf(resolve(checkout)) || 'of an unknown commit'} (built package)`
     },
     plan: (shape, directory, firstPort) => plan(command, shape, directory, firstPort),
   }
+}
+
+/** The benchmarks that this process starts afterwards use this installation, and build none. */
+export async function installKlammOnce(): Promise<void> {
+  await klamm.install()
+  process.env.KLAMM_BENCH_INSTALLED = installationOf(klamm.name)
 }
 
 /** The directory in which `install` puts the package of the system with this name. */

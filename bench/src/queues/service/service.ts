@@ -1,4 +1,4 @@
-// The processes of a service that embeds Klamm, which can be restarted and joined by a fourth.
+// The processes of a service that embeds Klamm.
 
 import { randomInt } from 'node:crypto'
 import { join } from 'node:path'
@@ -27,7 +27,7 @@ export class Service implements AsyncDisposable {
   static async of(server: System): Promise<Service> {
     const shape = { brokers: 3, durability: 'fsync' } as const
     const site = await RunningCluster.start(
-      embeddedServer(server, 4),
+      embeddedServer(server, firstInstances.length),
       shape,
       randomInt(22_000, 30_000),
     )
@@ -53,18 +53,8 @@ export class Service implements AsyncDisposable {
     )
   }
 
-  async stop(indexes: readonly number[]): Promise<void> {
-    await Promise.all(indexes.map(index => this.call(index, 'close')))
-    await this.#end(indexes)
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#end([...this.#instances.keys()])
+    await Promise.all([...this.#instances.values()].map(each => each[Symbol.asyncDispose]()))
     await this.site[Symbol.asyncDispose]()
-  }
-
-  async #end(indexes: readonly number[]): Promise<void> {
-    await Promise.all(indexes.map(index => this.#instances.get(index)?.[Symbol.asyncDispose]()))
-    for (const index of indexes) this.#instances.delete(index)
   }
 }

@@ -1,0 +1,126 @@
+// The parts of the published run. Those that the repository's README shows come first.
+
+import type { Need } from './prerequisites.ts'
+
+export const pageTitles = {
+  'RESULTS.md': 'Results of the streams',
+  'RESULTS-queues.md': 'Results of the queues',
+  'RESULTS-clients.md': 'Results of the clients',
+} as const
+
+export interface Part {
+  readonly name: string
+  readonly page: keyof typeof pageTitles
+  readonly heading: string
+  /** The anchor of its method in bench/README.md. */
+  readonly method: string
+  /** Estimated, for two cores at 2 GHz. */
+  readonly minutes: number
+  readonly needs: readonly Need[]
+  /** A benchmark's name and the arguments that select its loads. */
+  readonly loads: string
+  /** Further arguments, for a measurement and for a smoke test. */
+  readonly full: string
+  readonly smoke: string
+}
+
+const cluster = {
+  page: 'RESULTS.md',
+  method: 'against-other-systems',
+  needs: ['kafka'],
+  full: '--rounds 1 --klamm-warm-up 60',
+  smoke: '--quick',
+} as const
+
+const queue = { page: 'RESULTS-queues.md', method: 'job-queues', smoke: '--quick' } as const
+const client = { page: 'RESULTS-clients.md', needs: ['confluent'] } as const
+
+export const parts: readonly Part[] = [
+  {
+    ...cluster,
+    name: 'streams',
+    heading: 'Throughput, latency and fail-over',
+    minutes: 32,
+    loads: 'cluster --rows produce-1k,consume-1k,produce-small,latency,kill,start,idle',
+    full: '--rounds 2 --klamm-warm-up 60',
+  },
+  {
+    ...queue,
+    name: 'service',
+    heading: 'A service with twenty queues',
+    minutes: 10,
+    needs: ['replicated queues'],
+    loads: 'queue --loads service --systems klamm,rabbitmq,bullmq-3,jetstream,bullmq',
+    full: '--rounds 3',
+  },
+  {
+    name: 'cold-reads',
+    page: 'RESULTS.md',
+    heading: 'Old records',
+    method: 'cold-reads',
+    minutes: 8,
+    needs: ['kafka', 'cc'],
+    loads: 'cold-reads --rows large,small',
+    full: '--wait 15',
+    smoke: '--rounds 1 --scale 0.02 --warm-up 0',
+  },
+  {
+    ...client,
+    name: 'clients',
+    heading: 'Producing and consuming',
+    method: 'clients',
+    minutes: 7,
+    loads: 'client',
+    full: '--rounds 5',
+    smoke: '--rounds 1 produce-1024-none consume-1024-none',
+  },
+  {
+    ...queue,
+    name: 'one-node',
+    heading: 'One node',
+    minutes: 4,
+    needs: ['single queues'],
+    loads: 'queue --loads bulk,single,20kb,200kb',
+    full: '--rounds 3',
+    smoke: '--rounds 1',
+  },
+  {
+    ...client,
+    name: 'rebalances',
+    heading: 'Rebalances',
+    method: 'rebalances',
+    minutes: 4,
+    loads: 'rebalances',
+    full: '',
+    smoke: '--quick',
+  },
+  {
+    ...queue,
+    name: 'rates',
+    heading: 'Latency against rate',
+    minutes: 7,
+    needs: ['replicated queues'],
+    loads: 'queue --loads rates --systems klamm,rabbitmq,bullmq-3,jetstream',
+    full: '--rounds 1',
+  },
+  {
+    ...cluster,
+    name: 'keyed',
+    heading: 'Keyed JSON and groups',
+    minutes: 11,
+    loads: 'cluster --rows json-lz4-java,json-lz4-librdkafka,three-groups',
+  },
+  {
+    ...cluster,
+    name: 'tls',
+    heading: 'TLS',
+    minutes: 7,
+    needs: ['kafka', 'openssl'],
+    loads: 'cluster --rows json-lz4-java-tls',
+  },
+]
+
+/** What follows `npm run bench --`. */
+export function commandOf({ loads, full, smoke }: Part, isSmoke: boolean): string {
+  return `${loads} ${isSmoke ? smoke : full}`.trim()
+}
