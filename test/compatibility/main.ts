@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
@@ -20,14 +20,14 @@ import { currentSurface } from './current-surface.ts'
 import { fillMsk, mskContents, withMsk } from './msk-contents.ts'
 import { outboxStatements } from './outbox-contents.ts'
 import { fillQueues, queueContents } from './queue-contents.ts'
+import { isAfterRecorded, surfaceFile } from './recorded-surface.ts'
 import { instanceNames } from './service-contents.ts'
-import { surfaceText } from './surface.ts'
 import { packDeclarations } from './wrappers/application.ts'
 
 const [name = ''] = process.argv.slice(2)
 const release = join(import.meta.dirname, 'releases', name)
-if (!/^\w[\w.-]*$/.test(name) || existsSync(release)) {
-  throw new Error(`the argument must name a release that is not recorded yet, got '${name}'`)
+if (!/^\w[\w.-]*$/.test(name) || !isAfterRecorded(name)) {
+  throw new Error(`the argument must name a release after the recorded ones, got '${name}'`)
 }
 
 // Failed jobs store their stack traces, which would name this machine's paths.
@@ -58,7 +58,7 @@ try {
   }
   writeRecovered(join(scratch, 'service', instanceNames[0]), join(scratch, 'recovered'))
   mkdirSync(release, { recursive: true })
-  writeFileSync(join(release, 'surface.txt'), surfaceText(await currentSurface()))
+  writeFileSync(join(release, 'surface.txt'), surfaceFile(name, await currentSurface()))
   writeFileSync(join(release, 'contents.json'), `${JSON.stringify(contents, null, 2)}\n`)
   packDeclarations(dirname(await installedCommand()), join(release, 'types.tar.gz'))
   const options = [

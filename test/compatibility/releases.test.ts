@@ -20,8 +20,9 @@ import {
 import { currentSurface } from './current-surface.ts'
 import { mskContents, withMsk } from './msk-contents.ts'
 import { drain, queueContents } from './queue-contents.ts'
+import { recordedSurface } from './recorded-surface.ts'
 import { readRecorded, releaseNames, timeFrom, unpack } from './release-files.ts'
-import { missingFrom, parseSurface } from './surface.ts'
+import { missingFrom } from './surface.ts'
 
 function clientOf(brokers: readonly string[], { name, password }: (typeof users)[number]): Kafka {
   return new Kafka({ brokers, sasl: { mechanism: 'scram-sha-512', username: name, password } })
@@ -86,7 +87,7 @@ describe.each(releaseNames)('release %s', release => {
   })
 
   test('its exports, options, flags, configs, routes, metrics and API versions exist', async () => {
-    const released = parseSurface(read('surface.txt'))
+    const released = recordedSurface(release)
     const main = released.has('klamm') ? 'klamm' : '@klamm/cluster'
     released.get(main)?.get('startCluster')?.get('argument 1')?.set('canary', new Map())
     expect(missingFrom(await currentSurface(released), released)).toEqual([

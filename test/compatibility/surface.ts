@@ -1,5 +1,7 @@
 // The public surface of a release as a tree of names, and its text form: one name per line,
-// indented by its depth.
+// indented by its depth. A release stores only its changes from the one before.
+
+import assert from 'node:assert/strict'
 
 export type Surface = Map<string, Surface>
 
@@ -28,6 +30,30 @@ export function parseSurface(text: string): Surface {
     levels[depth]!.set(name, levels[depth + 1]!)
   }
   return levels[0]!
+}
+
+/** Marks a name that is no longer listed. The releases that list it still check it. */
+const dropped = '- '
+
+/** The added and dropped names, each below the names that lead to it. */
+export function changesBetween(earlier: Surface, later: Surface): Surface {
+  const gone = [...earlier.keys()].filter(name => !later.has(name))
+  const changes = leaves(gone.map(name => dropped + name))
+  for (const [name, inside] of later) {
+    assert.ok(!name.startsWith(dropped), `the name '${name}' would be read as dropped`)
+    const below = changesBetween(earlier.get(name) ?? new Map(), inside)
+    if (below.size > 0 || !earlier.has(name)) changes.set(name, below)
+  }
+  return changes
+}
+
+export function withChanges(earlier: Surface, changes: Surface): Surface {
+  const later = new Map(earlier)
+  for (const [name, below] of changes) {
+    if (name.startsWith(dropped)) later.delete(name.slice(dropped.length))
+    else later.set(name, withChanges(earlier.get(name) ?? new Map(), below))
+  }
+  return later
 }
 
 /** The paths of `released` that `current` lacks. */
