@@ -1,7 +1,7 @@
 // The state machine of a service's process, from the start of its broker to the exit
 // (docs/internals/design/service.md). This file has the shutdown, and `Ownership` the roles.
 
-import { assert, present } from '@klamm/base/assert'
+import { assert, present, unreachable } from '@klamm/base/assert'
 import {
   type CloseLimits,
   type Effect,
@@ -84,21 +84,61 @@ export class Lifecycle {
   }
 
   #on(event: Event): void {
-    if (event.kind === 'plan' && !this.isExiting) this.#plan = event.plan
-    else if (event.kind === 'close') this.#close(event.limits)
-    else if (event.kind === 'signal' && !this.isExiting) this.#beginExit(event.signal)
-    else if (event.kind === 'applicationSignal' && !this.isExiting) this.#run('jobs')
-    else if (event.kind === 'secondSignal') this.#force(event.signal, event.isFatal)
-    else if (event.kind === 'stepEnded') this.#endStep(event.step, event.failure)
-    else if (event.kind === 'connectionsCut') this.#onCut(event.requests, event.streams)
-    else if (event.kind === 'resultsUnconfirmed' && this.isExiting) this.#onUnconfirmed()
-    else if (event.kind === 'clientsClosed' && this.broker === 'closingClients') this.#stop()
-    else if (event.kind === 'drained') this.#owesData = !this.#limits?.replacement
-    else if (event.kind === 'released') this.#onReleased(event)
-    else if (event.kind === 'directoryLost') this.#onDirectoryLost(event)
-    else if (event.kind === 'timer') this.#onTimer(event)
-    else if (event.kind === 'exit') this.#onExit()
-    else if ('status' in event) this.isLost ||= event.status.phase === 'lost'
+    switch (event.kind) {
+      case 'plan':
+        if (!this.isExiting) this.#plan = event.plan
+        return
+      case 'close':
+        return void this.#close(event.limits)
+      case 'signal':
+        if (!this.isExiting) this.#beginExit(event.signal)
+        return
+      case 'applicationSignal':
+        if (!this.isExiting) this.#run('jobs')
+        return
+      case 'secondSignal':
+        return void this.#force(event.signal, event.isFatal)
+      case 'stepEnded':
+        return void this.#endStep(event.step, event.failure)
+      case 'connectionsCut':
+        return void this.#onCut(event.requests, event.streams)
+      case 'resultsUnconfirmed':
+        if (this.isExiting) this.#onUnconfirmed()
+        return
+      case 'clientsClosed':
+        if (this.broker === 'closingClients') this.#stop()
+        return
+      case 'drained':
+        this.#owesData = !this.#limits?.replacement
+        return
+      case 'released':
+        return void this.#onReleased(event)
+      case 'directoryLost':
+        return void this.#onDirectoryLost(event)
+      case 'timer':
+        return void this.#onTimer(event)
+      case 'exit':
+        return void this.#onExit()
+      case 'linked':
+      case 'status':
+        this.isLost ||= event.status.phase === 'lost'
+        return
+      case 'exitLeftData':
+      case 'start':
+      case 'used':
+      case 'locked':
+      case 'seekFailed':
+      case 'unlinked':
+      case 'ownerAppeared':
+      case 'launched':
+      case 'intent':
+      case 'yielded':
+      case 'left':
+        // `step` and `Ownership` handle these.
+        return
+      default:
+        unreachable(event)
+    }
   }
 
   /** Takes the transitions that wait for a condition. */
@@ -216,17 +256,46 @@ export class Lifecycle {
   }
 
   #onTimer({ name }: Event & { kind: 'timer' }): void {
-    const { phase } = this
-    const isServing = this.#running.has('before') || this.#running.has('requests')
-    if (name === 'exit') this.#onTimeout()
-    else if (name === 'drainDelay' && phase === 'finishing')
-      this.#out.add({ kind: 'run', step: 'requests' })
-    else if (name === 'cut' && isServing) this.#out.add({ kind: 'cutConnections' })
-    else if (name === 'phase' && phase === 'before') this.#finish()
-    else if (name === 'phase' && phase === 'finishing') this.#closeRelays()
-    else if (name === 'phase' && phase === 'relays') this.#closeResources()
-    else if (name === 'phase' && phase === 'resources') this.#closeBroker()
-    else if (name === 'phase' && phase === 'forced') this.#onTimeout()
+    switch (name) {
+      case 'exit':
+        return void this.#onTimeout()
+      case 'drainDelay':
+        if (this.phase === 'finishing') this.#out.add({ kind: 'run', step: 'requests' })
+        return
+      case 'cut':
+        if (this.#running.has('before') || this.#running.has('requests'))
+          this.#out.add({ kind: 'cutConnections' })
+        return
+      case 'phase':
+        return void this.#onPhaseTimeout()
+      case 'seek':
+      case 'owner':
+        return
+      default:
+        unreachable(name)
+    }
+  }
+
+  #onPhaseTimeout(): void {
+    switch (this.phase) {
+      case 'before':
+        return void this.#finish()
+      case 'finishing':
+        return void this.#closeRelays()
+      case 'relays':
+        return void this.#closeResources()
+      case 'resources':
+        return void this.#closeBroker()
+      case 'forced':
+        return void this.#onTimeout()
+      case 'running':
+      case 'closing':
+      case 'after':
+      case 'exited':
+        return
+      default:
+        unreachable(this.phase)
+    }
   }
 
   #onTimeout(): void {
@@ -274,8 +343,10 @@ export class Lifecycle {
       const advice = 'mount its volume again or restore a backup, and restart this process'
       const hint = ends ? '' : ". With defaults: '0.7', it would exit"
       this.#out.log('error', `${problem} or unmounted: ${advice}${hint}`)
-    } else if (this.broker !== 'open' || this.isExiting) return
-    else if (isWorking) {
+      return
+    }
+    if (this.broker !== 'open' || this.isExiting) return
+    if (isWorking) {
       // Workers cannot move to a new cluster, and only the program's start adds its schedulers.
       this.#out.log('error', `exiting, because ${problem}: start this process again`)
       this.#exit({ kind: 'exitNow', code: 1, handsOver: false })

@@ -1,7 +1,7 @@
 // The role of a process among those that share a data directory. The one with the lock owns the
 // broker. The others follow it, and one of them takes over when it exits.
 
-import { assert } from '@klamm/base/assert'
+import { assert, unreachable } from '@klamm/base/assert'
 import type { CloseLimits, Event, Facts, Intent, Output, OwnerStatus } from './events.ts'
 
 /** The roles that may follow each role. A process without a disk has `none` until it closes. */
@@ -64,27 +64,68 @@ export class Ownership {
   }
 
   on(event: Event): void {
-    if (event.kind === 'start') {
-      this.isStarting = true
-      this.#isUnused = event.isUnused
-      this.#seek()
-    } else if (event.kind === 'locked') this.#onLocked()
-    else if (event.kind === 'linked') this.#onLinked(event.pid, event.status)
-    else if (event.kind === 'seekFailed') this.#onSeekFailed(event.error)
-    else if (event.kind === 'unlinked' && this.role === 'following') this.#onUnlinked()
-    else if (event.kind === 'launched' && event.error) this.#failStart(event.error)
-    else if (event.kind === 'launched') this.#become('owning')
-    else if (event.kind === 'status') this.#status = event.status
-    else if (event.kind === 'used') this.#onUsed()
-    else if (event.kind === 'intent') this.#onIntent(event.intent)
-    else if (event.kind === 'yielded') this.#onVacant()
-    else if (event.kind === 'ownerAppeared') this.#endReservation()
-    else if (event.kind === 'drained') this.#onDrained(event.isNeeded)
-    else if (event.kind === 'left') this.#release()
-    else if (event.kind === 'released') this.#become('released')
-    else if (event.kind === 'timer' && event.name === 'seek') this.#onSeekTimer()
-    else if (event.kind === 'timer' && event.name === 'owner') this.#awaitsOwner = false
+    this.#on(event)
     this.#advance()
+  }
+
+  #on(event: Event): void {
+    switch (event.kind) {
+      case 'start':
+        this.isStarting = true
+        this.#isUnused = event.isUnused
+        this.#seek()
+        return
+      case 'locked':
+        return void this.#onLocked()
+      case 'linked':
+        return void this.#onLinked(event.pid, event.status)
+      case 'seekFailed':
+        return void this.#onSeekFailed(event.error)
+      case 'unlinked':
+        if (this.role === 'following') this.#onUnlinked()
+        return
+      case 'launched':
+        if (event.error) this.#failStart(event.error)
+        else this.#become('owning')
+        return
+      case 'status':
+        this.#status = event.status
+        return
+      case 'used':
+        return void this.#onUsed()
+      case 'intent':
+        return void this.#onIntent(event.intent)
+      case 'yielded':
+        return void this.#onVacant()
+      case 'ownerAppeared':
+        return void this.#endReservation()
+      case 'drained':
+        return void this.#onDrained(event.isNeeded)
+      case 'left':
+        return void this.#release()
+      case 'released':
+        return void this.#become('released')
+      case 'timer':
+        if (event.name === 'seek') this.#onSeekTimer()
+        if (event.name === 'owner') this.#awaitsOwner = false
+        return
+      case 'plan':
+      case 'close':
+      case 'signal':
+      case 'applicationSignal':
+      case 'secondSignal':
+      case 'stepEnded':
+      case 'connectionsCut':
+      case 'resultsUnconfirmed':
+      case 'clientsClosed':
+      case 'directoryLost':
+      case 'exit':
+      case 'exitLeftData':
+        // `Lifecycle` handles these.
+        return
+      default:
+        unreachable(event)
+    }
   }
 
   /** The process has begun to shut down, but its clients still work. */

@@ -1,6 +1,6 @@
 // One process of a simulated host: the real state machine, and drivers that take a random time.
 
-import { assert } from '@klamm/base'
+import { assert, unreachable } from '@klamm/base'
 import type { Effect, Event, Intent, OwnerStatus, Plan, Step } from '../events.ts'
 import type { Lifecycle } from '../lifecycle.ts'
 import { Checker } from './checker.ts'
@@ -82,23 +82,43 @@ export class SimulatedProcess {
     if (!this.isAlive) return
     const { random, struck, owner } = this.#host
     struck.add(`${kind} ${this.#machine.ownership.role}`).add(`${kind} ${this.#machine.phase}`)
-    if (kind === 'directoryLost') this.send({ kind, directory: 'd', isWorking: random.chance(0.5) })
     // Until its start has ended, a process has no listener, and nothing to call.
-    else if (kind === 'kill' || !this.#hasStarted) this.#die()
-    else if (kind === 'exit') {
-      this.send({ kind })
-      this.#die()
-    } else if (kind === 'used') {
-      this.#isUnused = false
-      this.send({ kind })
-    } else if (kind === 'close') {
-      const replaced = this.#isUnused && { replacement: random.pick(['replace', 'move'] as const) }
-      this.send({ kind, limits: { leave: random.chance(0.5), timeoutMs: undefined, ...replaced } })
-    } else if (kind === 'brokerLost') {
-      if (owner === this && this.status.phase === 'ready') this.#update({ phase: 'lost' })
-    } else if (kind === 'signal' || this.#plan.hasDataExitCode)
-      this.send({ kind: 'signal', signal: 'SIGTERM' })
-    else this.send({ kind, signal: 'SIGTERM', isFatal: false })
+    if (!this.#hasStarted && kind !== 'directoryLost') return void this.#die()
+    switch (kind) {
+      case 'directoryLost':
+        return void this.send({ kind, directory: 'd', isWorking: random.chance(0.5) })
+      case 'kill':
+        return void this.#die()
+      case 'exit':
+        this.send({ kind })
+        this.#die()
+        return
+      case 'used':
+        this.#isUnused = false
+        this.send({ kind })
+        return
+      case 'close': {
+        const replaced = this.#isUnused && {
+          replacement: random.pick(['replace', 'move'] as const),
+        }
+        this.send({
+          kind,
+          limits: { leave: random.chance(0.5), timeoutMs: undefined, ...replaced },
+        })
+        return
+      }
+      case 'brokerLost':
+        if (owner === this && this.status.phase === 'ready') this.#update({ phase: 'lost' })
+        return
+      case 'signal':
+        return void this.send({ kind, signal: 'SIGTERM' })
+      case 'secondSignal':
+        if (this.#plan.hasDataExitCode) this.send({ kind: 'signal', signal: 'SIGTERM' })
+        else this.send({ kind, signal: 'SIGTERM', isFatal: false })
+        return
+      default:
+        unreachable(kind)
+    }
   }
 
   readonly #drivers: Drivers = {
