@@ -4,6 +4,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { seededRandom } from '@klamm/base'
+import { ReclaimPolicy } from '../../../packages/broker/src/jobs/serving/core/reclaim-policy.ts'
 import { Reclaimer } from '../../../packages/broker/src/jobs/serving/reclaimer.ts'
 import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { demandReclaim } from '../../../packages/broker/src/jobs/state/meta.ts'
@@ -20,11 +21,15 @@ const weekMs = 7 * 86_400_000
 /** Two rounds of reclaiming, each with the delay of its deletion. */
 const settleMs = 10_000
 const slackBytes = 530_000
+/** A rewrite may copy all that is live, the history too, if it frees this many times as much. */
+const rewriteFactor = 8
 
 /** Drives the store `q`, and counts what its leaders append. */
 export class AgingStore implements Disposable {
   readonly site: StoreCluster
   readonly appended = { byReclaiming: 0, byJobs: 0 }
+  /** The sum of the live sizes at the rewrites that `rewriteFactor` allows. */
+  readonly rewritten = { bytes: 0 }
   dataBytes = 300
   readonly #undo: Undo
   #leader: StoreLeader | undefined
@@ -32,14 +37,28 @@ export class AgingStore implements Disposable {
 
   constructor(site: StoreCluster) {
     this.site = site
-    const { appended } = this
+    const { appended, rewritten } = this
     const found = (leader: StoreLeader): void => {
       this.#leader = leader
     }
     const isLeading = (log: ReplicaLog): boolean =>
       this.#leader?.isLeading === true && this.#leader.partition.log === log
     let cause: keyof typeof appended = 'byJobs'
+    let rewritableBytes = 0
     this.#undo = together(
+      method(ReclaimPolicy.prototype, 'methodFor', original => {
+        return function (usage, freeableBytes) {
+          rewritableBytes = freeableBytes > rewriteFactor * usage.liveBytes ? usage.liveBytes : 0
+          return original.call(this, usage, freeableBytes)
+        }
+      }),
+      method(ReclaimPolicy.prototype, 'rewritten', original => {
+        return function () {
+          rewritten.bytes += rewritableBytes
+          rewritableBytes = 0
+          original.call(this)
+        }
+      }),
       method(StoreLeader.prototype, 'view', original => {
         return function <T>(this: StoreLeader, work: (store: StoreLeader['store']) => T) {
           if (this.isLeading) found(this)
@@ -180,9 +199,9 @@ async function age(store: AgingStore, seed: number): Promise<void> {
     const recentBytes = log.sizeBytes - log.bytesBefore(firstAfter(retentionMs + 3 * settleMs))
     await store.checkSize(retentionMs && recentBytes)
   }
-  // The delayed jobs are copied once for each two live sizes of garbage, and the history never.
+  // Cleaning copies the delayed jobs once for each two live sizes of garbage, and no history.
   const laps = Math.ceil(appended.byJobs / (2 * (await store.liveBytes())))
-  const allowedBytes = 1.25 * laps * delayedBytes + 0.05 * appended.byJobs
+  const allowedBytes = 1.25 * (laps * delayedBytes + store.rewritten.bytes) + 0.05 * appended.byJobs
   demand('JOB-27', appended.byReclaiming <= allowedBytes, () => {
     return `reclaiming has appended ${appended.byReclaiming} bytes for ${appended.byJobs} of jobs`
   })

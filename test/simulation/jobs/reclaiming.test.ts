@@ -33,6 +33,15 @@ test('history that will expire is not copied, and pauses between jobs change not
   expect(store.appended.byReclaiming).toBeLessThan(0.01 * store.appended.byJobs)
 })
 
+test('a small history is copied after a burst, for at most an eighth of what that frees', async () => {
+  using store = await start(10)
+  await runRounds(store, 5, 100, 10_000)
+  const { appended, rewritten } = store
+  expect(appended.byReclaiming).toBeGreaterThan(0.05 * appended.byJobs)
+  expect(appended.byReclaiming).toBeLessThan(1.25 * rewritten.bytes)
+  expect(rewritten.bytes).toBeLessThan(appended.byJobs / 8)
+})
+
 test('reclaiming keeps up with a load that leaves it no turn', async () => {
   using store = await start(0)
   await store.addDelayed(200)
