@@ -102,10 +102,12 @@ export interface BullmqPast {
   readonly failure?: BullmqFailure | undefined
   readonly processedOn?: number | undefined
   readonly failedOn?: number | undefined
-  /** Brokers before 0.8.0 refuse these three. */
+  /** Brokers before 0.8.0 refuse these four. */
   readonly completed?: { readonly on: number; readonly result: Base64 } | undefined
   readonly processedBy?: string | undefined
   readonly deduplicationId?: string | undefined
+  /** With `keepLastIfActive`: the job to add when this one has finished. Its parent is ignored. */
+  readonly next?: NewBullmqJob | undefined
   /** For a delayed job. */
   readonly dueAt?: number | undefined
   readonly stalls?: number | undefined

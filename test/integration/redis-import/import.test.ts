@@ -203,6 +203,47 @@ test('other prefixes and databases are named, and --all copies every prefix', as
   expect(await runImport(...from, '--all')).toMatchObject({ code: 0, rows })
 })
 
+test('a queue without events is found, and one without metadata is named', async () => {
+  const connection = redis.duplicate({ db: 3 })
+  onTestFinished(() => connection.flushdb().then(() => connection.disconnect()))
+  for (const name of ['events', 'meta']) {
+    const queue = closing(new Queue(name, { connection, prefix: 'lacks' }))
+    await Promise.all([queue.pause(), queue.add('a', {})])
+    await connection.del(queue.toKey(name))
+  }
+  await connection.set('user:1:id', 'no queue')
+  const { rows, err } = await runImport('--from', urlOf().replace(/2$/, '3'), '--all')
+  expect(rows).toMatchObject([{ queue: 'lacks:events', jobs: 1 }])
+  expect(err.match(/not imported: [^,]*/g)).toEqual(['not imported: lacks:meta'])
+})
+
+test('a listed job without data is named, and fails --all', async () => {
+  const { old, copy } = setUp()
+  const source = old.queue('mail')
+  await Promise.all([source.pause(), source.add('a', {})])
+  await redis.del(source.toKey('1'))
+  const err = expect.stringContaining('job 1 of the queue mail is not copied')
+  expect(await copy()).toMatchObject({ code: 0, err, rows: [{ skipped: 1 }] })
+  expect(await copy('--all')).toMatchObject({ code: 1, err, rows: [{ refused: 1 }] })
+})
+
+test('a job that keepLastIfActive has kept follows the retry of its predecessor', async () => {
+  const { old, now, copy } = setUp()
+  const source = old.queue('mail')
+  const opts = { attempts: 2, deduplication: { id: 'key', keepLastIfActive: true } }
+  await source.add('first', 1, opts)
+  const running = await old.take('mail')
+  await source.add('last', 2, opts)
+  await source.pause()
+  await running.moveToFailed(new Error('later'), 'token')
+  expect(await copy('--all')).toMatchObject({ code: 0, err: '' })
+  await source.resume()
+  for (const side of [old, now]) {
+    await (await side.take('mail')).moveToCompleted(1, 'token', false)
+    expect(await side.take('mail')).toMatchObject({ id: '2', name: 'last', data: 2, opts })
+  }
+})
+
 test('a repeat copies only new jobs, even after the copies have run', async () => {
   const { old, now, copy } = setUp()
   const [source, target] = [old.queue('mail'), now.queue('mail')]

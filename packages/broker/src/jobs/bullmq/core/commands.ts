@@ -90,7 +90,9 @@ const otherState: BullmqDenial = { denied: 'otherState' }
 
 const runners: { readonly [N in Name]: (store: Store, given: Given<N>) => Outcome<N> } = {
   add: (store, { job, past }) =>
-    refusalFor(store, job) ?? (past ? importJob(store, job, past) : addJob(store, job)),
+    refusalFor(store, job) ??
+    (past?.next && refusalFor(store, past.next)) ??
+    (past ? importJob(store, job, past) : addJob(store, job)),
   flow(store, { nodes }) {
     for (const { job } of nodes) {
       const refusal = refusalFor(store, job)

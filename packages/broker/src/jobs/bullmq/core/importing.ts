@@ -41,6 +41,8 @@ export function importJob(
   // The rest of a flow needs this job, even if it is a duplicate.
   if (rule !== undefined && !(isInFlow && readKey(store, rule.id) !== undefined)) {
     if (deduplicate(store, named, rule) !== undefined) return null
+    const next = past.next && { ...past.next, id: past.next.id ?? nextId(store), parent: undefined }
+    if (next !== undefined) writeKey(store, rule.id, { job: named.id, next })
   }
   const job = createJob(store, named)
   writePast(store, job, past)
@@ -91,9 +93,7 @@ export function importScheduler(
   store: Store,
   { scheduler, token, keepMs }: BullmqCommands['importScheduler'][0],
 ): boolean {
-  if (!takeToken(store, token, keepMs) || readScheduler(store, scheduler.id) !== undefined) {
-    return false
-  }
+  if (!takeToken(store, token, keepMs) || readScheduler(store, scheduler.id)) return false
   saveScheduler(store, undefined, scheduler)
   return true
 }

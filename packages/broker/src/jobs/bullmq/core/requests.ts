@@ -88,6 +88,7 @@ const jobFields = {
   lostParent: optional(key),
 }
 
+const newJob = object<NewBullmqJob>({ ...jobFields, id: optional(id) })
 const once = { token: key, keepMs: integer(1, 3_155_760_000_000) }
 const child = object<BullmqChild & { readonly set: ChildSet }>({
   ...{ set: oneOf(childSets), topic, queue: id, id },
@@ -105,6 +106,7 @@ const past = object<BullmqPast>({
   completed: optional(object<NonNullable<BullmqPast['completed']>>({ on: time, result: payload })),
   processedBy: optional(label),
   deduplicationId: optional(id),
+  next: optional(newJob),
   dueAt: optional(time),
   stalls: optional(count),
   deferredFailure: optional(text(limits.reasonLength)),
@@ -154,7 +156,7 @@ const node = object<Omit<BullmqNode, 'isAttached'>>({
 })
 
 export const commandShape = tagged<BullmqCommand, 'do'>('do', {
-  add: { job: object<NewBullmqJob>({ ...jobFields, id: optional(id) }), past: optional(past) },
+  add: { job: newJob, past: optional(past) },
   flow: { nodes: list(node, limits.flowJobs, 1) },
   claim: { now: time, claimer },
   finish: {

@@ -46,6 +46,8 @@ export interface Tally {
 export interface CopyListener {
   progressed(count: number): void
   renumbered(queue: SourceQueue, from: string, to: string): void
+  /** A listed job has no data. It counts as skipped, unless this throws a Refusal. */
+  missing(queue: SourceQueue, id: string): void
   refused(queue: SourceQueue, what: string, reason: string): void
 }
 
@@ -122,8 +124,9 @@ export class Copier implements AsyncDisposable {
         let length = 1
         const read = async (id: string): Promise<Add | undefined> => {
           const job = await queue.job(id, state)
-          length += job === undefined ? 0 : lengthOf(job)
-          return job && (await this.#commandFor(queue, job, 0))
+          if (job === undefined) return void this.#listener.missing(queue, id)
+          length += lengthOf(job)
+          return await this.#commandFor(queue, job, 0)
         }
         const commands = await Promise.all(ids.map(id => read(id).catch(refusalOf)))
         await sending
@@ -269,7 +272,7 @@ export class Copier implements AsyncDisposable {
   }
 }
 
-function pastOf({ id, state, json, logs, dueAt, isPending }: SourceJob): BullmqPast {
+function pastOf({ id, state, json, logs, dueAt, isPending, next }: SourceJob): BullmqPast {
   const { timestamp, progress, failedReason, stacktrace, processedOn, deferredFailure } = json
   return {
     token: `${timestamp} ${id}`,
@@ -285,6 +288,7 @@ function pastOf({ id, state, json, logs, dueAt, isPending }: SourceJob): BullmqP
         ? { on: json.finishedOn ?? timestamp, result: encoded(json.returnvalue || 'null') }
         : undefined,
     logs: logs.length > 0 ? logs : undefined,
+    next: next && newJobOf(next, next.id),
     waitsForChildren: state === 'waiting-children' || undefined,
     isPending: (isPending && state !== 'failed') || undefined,
   }

@@ -11,7 +11,7 @@ import { progressOf } from '../../../progress.ts'
 import { suggestion } from '../../../similar-name.ts'
 import { Copier, type Tally } from './copier.ts'
 import { addressOf, RedisServer } from './redis.ts'
-import { SourceQueue, type Survey } from './source-queue.ts'
+import { Refusal, SourceQueue, type Survey } from './source-queue.ts'
 
 interface ImportOptions {
   readonly from: string
@@ -54,6 +54,8 @@ export async function importQueues(command: Command, options: ImportOptions): Pr
       `klamm: database ${db} has BullMQ queues too; to import them, end --from with /${db}`,
     )
   }
+  for (const name of await server.unreadableQueues([...found, ...chosen]))
+    printStatus(`klamm: not imported: ${name}, which may be a queue of Bull, or is not readable`)
   if (chosen.length === 0) nameLeftOut(left)
   const surveys = await surveyAll(server, chosen, found, options)
   const tallies = await withAdmin(command, async (_admin, _globals, kafka) => {
@@ -158,6 +160,11 @@ async function copyAll(
     },
     renumbered(queue, from, to) {
       progress.note(`klamm: job ${from} of the queue ${queue.name} now has the id ${to}`)
+    },
+    missing(queue, id) {
+      const reason = "Redis lacks its data, as after an eviction or with ioredis's keyPrefix"
+      if (all) throw new Refusal(reason)
+      this.refused(queue, `job ${id}`, reason)
     },
     refused(queue, what, reason) {
       progress.note(`klamm: ${what} of the queue ${queue.name} is not copied: ${reason}`)

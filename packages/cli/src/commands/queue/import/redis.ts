@@ -12,6 +12,8 @@ import type { Queue } from 'bullmq'
 import { InvalidArgumentError } from 'commander'
 import type { Redis } from 'ioredis'
 
+const maxNamedQueues = 100
+
 export interface RedisAddress {
   readonly host: string
   readonly port: number
@@ -136,19 +138,33 @@ export class RedisServer implements Disposable {
 
   /**
    * The qualified names of all queues. BullMQ has no list of them, but each has a key with its
-   * metadata. Outside `prefix`, other programs can have such keys, so a queue also needs events.
+   * metadata. Outside `prefix`, other programs can have such keys, so it needs a sign of BullMQ.
    */
   async queues(prefix?: string): Promise<string[]> {
     const found = new Set<string>()
     const check = async (queue: string): Promise<void> => {
       const [own, name] = splitLast(queue)
-      const type =
-        own === prefix ? 'stream' : await this.client.type(`${queue}:events`).catch(denied)
-      if (name !== '' && type === 'stream') found.add(queue)
+      const isQueue =
+        own === prefix ||
+        (await this.client.type(`${queue}:events`).catch(denied)) === 'stream' ||
+        (await this.client.hexists(`${queue}:meta`, 'opts.maxLenEvents').catch(denied))
+      if (name !== '' && isQueue) found.add(queue)
     }
-    for await (const keys of this.scan('*:*:meta')) {
+    for await (const keys of this.scan('*:*:meta'))
       await this.read(() => Promise.all(keys.map(key => check(splitLast(key)[0]))))
+    return [...found].sort()
+  }
+
+  /** The first of the further queues that have jobs, or whose lists this user may not read. */
+  async unreadableQueues(known: readonly string[]): Promise<string[]> {
+    const found = new Set<string>()
+    const check = async (queue: string): Promise<void> => {
+      const lists = ['wait', 'paused', 'prioritized', 'delayed'].map(list => `${queue}:${list}`)
+      const count = known.includes(queue) ? 0 : await this.client.exists(lists).catch(denied)
+      if (count !== 0 && found.size < maxNamedQueues) found.add(queue)
     }
+    for await (const keys of this.scan('*:*:id'))
+      await this.read(() => Promise.all(keys.map(key => check(splitLast(key)[0]))))
     return [...found].sort()
   }
 

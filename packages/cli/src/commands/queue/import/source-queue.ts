@@ -46,6 +46,7 @@ export interface SourceJob {
   /** Set if a deduplication key still names the job. */
   readonly deduplication: { readonly id: string; readonly ttl?: number } | undefined
   readonly isPending: boolean
+  readonly next: JobJson | undefined
 }
 
 /** Why one job or scheduler cannot be copied. */
@@ -157,7 +158,17 @@ export class SourceQueue {
       dueAt: score === null ? undefined : Math.floor(Number(score) / scoresPerMs),
       deduplication: await this.#deduplication(id, json.deduplicationId),
       isPending: await this.#isPending(id, json),
+      next: await this.#next(id, json),
     }))
+  }
+
+  /** What `keepLastIfActive` has kept during an attempt. It is stored like a job, in no list. */
+  async #next(jobId: string, job: JobJson): Promise<JobJson | undefined> {
+    const key = `dn:${job.deduplicationId}`
+    const json = job.deduplicationId && (await this.#backend.getJobData(key))
+    if (!json || !(await this.#deduplication(jobId, job.deduplicationId))) return undefined
+    const id = (await this.#server.client.hget(this.#queue.toKey(key), 'jid')) ?? ''
+    return { ...json, id, timestamp: job.timestamp }
   }
 
   async #children(id: string): Promise<SourceChild[]> {
