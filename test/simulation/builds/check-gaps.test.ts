@@ -108,3 +108,34 @@ test('passed-over events are read for a new handler, also from a sample of the o
   })
   await expect(checkDeploy(build(z.string()), { against: to })).rejects.toThrow('rejected (2)')
 })
+
+test.for([1, 3])('the deleted undo of a failed step with %d attempts is a finding', attempts =>
+  withBuilds(shared, async ({ world, deploy, add, stop, nap }) => {
+    const code = (options: object) => async (step: Steps) => {
+      const backoff = { type: 'fixed', delay: 3_600_000 } as const
+      const charge = () => Promise.reject(new Error('no answer'))
+      await step.run('charge', charge, { attempts, backoff, ...options }).catch(String)
+      await nap(step)
+    }
+    const [against, same] = [world.client(), code({ undo() {}, undoOnError: true })]
+    await deploy(same)
+    await add()
+    await checkDeploy(buildOf(same), { against })
+    await expect(checkDeploy(buildOf(code({})), { against })).rejects.toThrow('charge with an undo')
+    await stop()
+    await defineQueue('orders', { client: against, jobs: { order: {} } }).cancel('a')
+    expect((await checkDeploy(buildOf(same), { against })).jobs).toBe(1)
+  }),
+)
+
+test('a sample shows that a renamed queue leaves its scheduler behind', async () => {
+  const to = join(temporaryDirectory(), 'sample.jsonl')
+  const [before, after] = [buildOf(async () => {}), buildOf(async () => {}, {}, 'sales')]
+  await withBuilds(shared, async ({ world }) => {
+    const queue = defineQueue('orders', { client: world.client(), jobs: { order: {} } })
+    await queue.upsertJobScheduler('yearly', { pattern: '0 0 1 6 *' }, { name: 'order' })
+    await saveDeploySample([...before, ...after], { from: world.client(), to })
+  })
+  expect((await checkDeploy(after, { against: to })).text).toContain('orders  note (1)')
+  await expect(checkDeploy(after, { against: to, strict: true })).rejects.toThrow('held (1)')
+})

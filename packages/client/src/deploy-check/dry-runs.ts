@@ -23,7 +23,7 @@ import { type EffectHost, noStateError } from '../queue/working/handler-effects.
 import { JobRun, type RunSettings } from '../queue/working/job-run.ts'
 import { type DryRun, DrySteps, type Forecast, nothing } from './dry-steps.ts'
 import { type DryStore, dryStoreOf } from './dry-store.ts'
-import type { StoredJob, StoredQueue } from './stored-work.ts'
+import { type StoredJob, type StoredQueue, undoOf } from './stored-work.ts'
 
 export interface WorkerCode extends QueueCode {
   readonly handlers: unknown
@@ -88,8 +88,8 @@ export class DryRuns {
   async forecastUndos({ job, undos = [] }: StoredJob): Promise<Forecast | undefined> {
     // A replay need not reach the other steps, even with unchanged code.
     const undo = (job.steps ?? [])
-      .filter(step => step.endedAt !== undefined && !step.mayMove && undos.includes(step.name))
-      .map(({ name, order = 0 }) => ({ name, rank: order, attempt: 1 }))
+      .filter(step => (step.order ?? step.retryAt) && !step.mayMove && undos.includes(step.name))
+      .map(({ name }) => undoOf(name, job))
     if (job.undo || undo.length === 0 || this.#replaying === undefined) return undefined
     const [forecast] = await this.#run(this.#replaying, { ...job, undo }, true)
     return forecast && [forecast[0], `if it fails or is cancelled, ${forecast[1]}`]

@@ -10,6 +10,7 @@ import {
   jobLimits,
   type NewJob,
   type Page,
+  type StepUndo,
   type StoreSummary,
 } from '@klamm/protocol/jobs'
 import {
@@ -300,12 +301,17 @@ async function* paged<T>(
   } while (cursor !== undefined)
 }
 
+/** Without a result, the rank is just below the step's last failure, so that this call has it. */
+export function undoOf(name: string, { steps = [] }: Pick<ClaimedJob, 'steps'>): StepUndo {
+  const own = steps.filter(step => step.name === name)
+  const last = Math.max(1, ...own.map(({ order = 0 }) => order))
+  return { name, rank: own.some(step => step.endedAt) ? last : last - 0.5, attempt: 1 }
+}
+
 function asClaimed(job: DescribedJob, mayBeExact: boolean): StoredJob['job'] {
   const { id, name, rules, timestamp, attemptsMade, steps = [], undo } = job
   const stepEnds = Math.max(0, ...steps.map(({ order = 0 }) => order))
   const pending = (undo?.steps ?? []).filter(({ state }) => state === 'pending')
-  const rankOf = (name: string): number =>
-    steps.find(step => step.name === name && step.endedAt !== undefined)?.order ?? stepEnds + 0.5
   // Below level 8 a listing lacks the mode, but only the older rules store a hash of the code.
   const isExact =
     job.replay?.isExact ??
@@ -318,8 +324,6 @@ function asClaimed(job: DescribedJob, mayBeExact: boolean): StoredJob['job'] {
     ...(steps.length > 0 && { steps, stepEnds }),
     ...(isExact && steps.length + pending.length > 0 && { replay: 'exact' }),
     ...(job.flow && { hasDependencies: true }),
-    ...(undo?.state === 'running' && {
-      undo: pending.map(({ name }) => ({ name, rank: rankOf(name), attempt: 1 })),
-    }),
+    ...(undo?.state === 'running' && { undo: pending.map(({ name }) => undoOf(name, job)) }),
   }
 }

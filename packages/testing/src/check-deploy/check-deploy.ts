@@ -23,6 +23,7 @@ const inFlight = { weight: 2_000, bytesPerWeight: 16 * 1024 }
 /** A replay needs a turn of the event loop for each step, and reading a file takes none. */
 const linesPerTurn = 16
 const maxTimeoutMs = 2 ** 31 - 1
+const noWorker = 'the build has no worker for it'
 
 /**
  * Reports what a build would do to the stored jobs, events, settings and schedulers, and changes
@@ -168,8 +169,9 @@ async function checkAll(
           weight -= own
           onEnd()
         })
-      } else if (line.type === 'job')
-        findings.add(queue, ['held', 'the build has no worker for it'], line.job.id)
+      } else if (line.type === 'job') findings.add(queue, ['held', noWorker], line.job.id)
+      else if (line.type === 'scheduler' || line.type === 'passedOver')
+        findings.add(queue, [rules.checksAllQueues ? 'held' : 'note', noWorker], 1)
       if (++count % linesPerTurn === 0) await core.env.clock.sleep(0)
       while (weight >= inFlight.weight) await nextEnd()
       if (errors.length > 0) break
