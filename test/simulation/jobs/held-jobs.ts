@@ -65,3 +65,30 @@ export async function simulateHeldJobs(seed: number): Promise<void> {
   const isDone = totals.completed === 2 * keys && totals.failed === 0
   demand('JOB-56', isDone && isInOrder, () => JSON.stringify({ totals, done }))
 }
+
+/** A replay fails during an outage, and the leader changes. Rejects with a Violation. */
+export async function simulateFailedReplay(seed: number): Promise<void> {
+  const site = await StoreCluster.start({ seed, brokers: 3 })
+  const queue = await site.settle(site.kafka.queue('orders', { attempts: 1, replicationFactor: 3 }))
+  let isAway = false
+  queue.worker(
+    async (_job, { step }) => {
+      if (isAway) throw new Error('no database')
+      await step.waitForEvent('go')
+    },
+    { replay: 'exact', holdFailedReplays: true },
+  )
+  await site.settle(queue.add('order', 1, { jobId: 'a' }))
+  await site.runFor(2_000)
+  isAway = true
+  await site.settle(queue.signal('a', 'go'))
+  await site.runFor(5_000)
+  const { held } = await site.settle(queue.getSummary())
+  isAway = false
+  const leader = site.leader('orders')?.brokerId
+  if (leader !== undefined) await site.settle(site.cluster.stop(leader, 30_000))
+  await site.runFor(190_000)
+  const { totals } = await site.settle(queue.getSummary())
+  const isRetried = held?.jobs === 1 && totals.completed === 1
+  demand('JOB-56', isRetried, () => JSON.stringify({ held, totals }))
+}

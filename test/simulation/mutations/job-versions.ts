@@ -3,7 +3,7 @@
 import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
 import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
-import { simulateHeldJobs } from '../jobs/held-jobs.ts'
+import { simulateFailedReplay, simulateHeldJobs } from '../jobs/held-jobs.ts'
 import { simulateUnknownNames } from '../jobs/unknown-names.ts'
 import { bug } from './job-stores.ts'
 import { type Mutation, method, violationOf } from './mutation.ts'
@@ -34,6 +34,17 @@ export const jobVersionMutations: readonly Mutation[] = [
       method(ClaimRequests.prototype, 'handle', original => {
         return function (request, signal) {
           return original.call(this, { ...request, since: 1 }, signal)
+        }
+      }),
+  },
+  {
+    name: 'job-held-never-retried',
+    what: 'a job whose replay has failed stays held after the outage',
+    hunt: seed => simulateFailedReplay(seed).then(() => undefined, violationOf),
+    apply: () =>
+      method(Rows.prototype, 'get', original => {
+        return function (key) {
+          return original.call(this, key)?.replace('holdRetry', 'forgotten')
         }
       }),
   },
