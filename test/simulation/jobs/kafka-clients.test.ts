@@ -127,6 +127,25 @@ test('a lock is not extended past the timeout, nor for a record that was dropped
   expect((await errors())[1]).toContain('exceeded its timeout')
 })
 
+test("Java's consumer gets no second job from a fetch before its acknowledgement", async () => {
+  const { site, member, poll } = await start()
+  await site.settle(member.stateSoftware('apache-kafka-java'))
+  await site.alter(['a', 'b', 'c', 'd'].map(id => add(id)))
+  const [first] = await poll()
+  const startMs = site.wallMs
+  expect(await poll()).toEqual([])
+  // Its acknowledgement waits for that response.
+  expect(site.wallMs - startMs).toBeLessThan(100)
+  let fetches = 0
+  for (; site.wallMs < startMs + 10_000; fetches++) expect(await poll()).toEqual([])
+  expect(fetches).toBeLessThan(50)
+  expect(await poll([[first!, 'accept']])).toMatchObject([{ id: 'b' }])
+  // A job that it has dropped stops it only once.
+  await site.runFor(30_000)
+  const [third] = await poll()
+  expect(await poll([[third!, 'accept']])).toMatchObject([{ id: 'd' }])
+})
+
 test('a job does not arrive with the version or the claim that its producer has copied', async () => {
   const { site, poll } = await start()
   const messages = [{ value: '1', headers: { 'klamm.job.version': '9', 'klamm.claim': '9-9-9' } }]

@@ -2,6 +2,7 @@
 // records, renews no lock, and sends only heartbeats while its application works.
 
 import {
+  ApiVersions,
   acknowledgeTypes,
   errorNameOf,
   headerText,
@@ -47,6 +48,11 @@ export class KafkaMember {
     this.#id = id
     this.#leader = connect(site, queue, id)
     void this.#sendHeartbeats()
+  }
+
+  async stateSoftware(clientSoftwareName: string): Promise<void> {
+    const body = { clientSoftwareName, clientSoftwareVersion: '1', clusterId: null, nodeId: -1 }
+    await (await this.#leader).request(ApiVersions, 3, { ...body, klammUnordered: false })
   }
 
   /** Its connections stay open, as when its machine has lost power. */

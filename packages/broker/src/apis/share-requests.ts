@@ -37,7 +37,8 @@ export function shareRequestOf(
 /** The result outlives the request, and must not keep it in memory. */
 function clientOf(id: string | null, connection: RequestContext['connection']): ShareClient {
   const isKlamm = connection?.software?.name === 'klamm'
-  return { id: id ?? '', isKlamm, keepAlive: () => connection?.keepAlive() }
+  const isJava = connection?.software?.name === 'apache-kafka-java'
+  return { id: id ?? '', isKlamm, isJava, keepAlive: () => connection?.keepAlive() }
 }
 
 /** Groups the partitions by topic, in the order of their first appearance. */

@@ -101,6 +101,8 @@ interface ReadyStore {
 
 /** How often a fetch checks whether a job store has loaded. */
 const loadingRetryMs = 20
+/** How long a job keeps further ones from a Java consumer, which may have dropped it. */
+const maxBusyMs = 30_000
 
 export class ShareFetch {
   readonly signal: AbortSignal
@@ -305,6 +307,12 @@ export class ShareFetch {
     }
     for (const { result } of fetched) count(result)
     const isDefault = hasDefaultLimit(member.client, limits.maxRecords)
+    const busyMs = isDefault && member.client.isJava ? this.#busyMs(stores, nowMs) : maxBusyMs
+    if (busyMs < maxBusyMs) {
+      // The client cannot acknowledge before the response, and fetches again right after it.
+      this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + Math.max(1, busyMs / 4))
+      return this.#deadlineMs
+    }
     maxBytes = Math.min(maxBytes, Math.max(1, memory.availableBytes ?? 0))
     const rotated = stores.splice(member.fetchCount % stores.length).concat(stores)
     for (const { partition, store } of rotated) {
@@ -320,6 +328,17 @@ export class ShareFetch {
     }
     const isLoading = rotated.some(({ store }) => store === undefined)
     return Math.min(this.#deadlineMs, isLoading ? nowMs + loadingRetryMs : this.#deadlineMs)
+  }
+
+  /**
+   * How long the member has had its latest unacknowledged job. Java's consumer fetches again if a
+   * poll begins just as a response arrives. A second job would wait behind the first, or delay its
+   * acknowledgement (invariant JOB-40).
+   */
+  #busyMs(stores: readonly ReadyStore[], nowMs: number): number {
+    const { session, client } = this.#options.member
+    const times = stores.flatMap(({ store }) => store?.busySinceMs(session.memberId, client) ?? [])
+    return nowMs - Math.max(...times)
   }
 
   #retryAt(atMs: number, nowMs: number): void {

@@ -24,6 +24,8 @@ export interface ShareClient {
   readonly id: string
   /** Klamm's share consumer fetches only as many records as it can start, and renews its locks. */
   readonly isKlamm: boolean
+  /** Java's gives its application no new records until the earlier ones are acknowledged. */
+  readonly isJava: boolean
   /** Keeps the session's connection from being closed as idle. */
   readonly keepAlive: () => void
 }
@@ -46,6 +48,8 @@ export interface StoreShare {
   /** The callbacks of waiting fetches, oldest first. */
   readonly parked: Set<() => void>
   acquire(member: string, client: ShareClient, limits: ClaimLimits): ClaimedRecords | undefined
+  /** When this session last got jobs that it has not acknowledged, in monotonic time. */
+  busySinceMs(member: string, client: ShareClient): number | undefined
   acknowledge(
     member: string,
     acknowledgements: readonly Acknowledgement[],

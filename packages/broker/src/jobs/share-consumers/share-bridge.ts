@@ -45,6 +45,7 @@ interface Lock {
   readonly start: number
   /** The number of the member's fetch that has delivered the job. */
   readonly fetch: number
+  readonly sinceMs: number
   /** When it expires, unless the leader extends it. */
   dueMs: number
   /** The leader extends it at most until this time; 0 once the client has acknowledged it. */
@@ -119,11 +120,12 @@ export class ShareBridge implements LeaderPart, StoreShare {
           store.monotonicMs,
         )
         // The jobs of one fetch are acknowledged together, so they share their timeouts.
-        let limitMs = store.monotonicMs
+        const sinceMs = store.monotonicMs
+        let limitMs = sinceMs
         for (const { rules } of claimed) limitMs += rules?.timeoutMs ?? Number.POSITIVE_INFINITY
         for (const [number, start] of claimed.map(({ claim }) => claim)) {
           const dueMs = this.#lockEndMs()
-          member.locks.set(number, { start, fetch: member.fetchCount, dueMs, limitMs })
+          member.locks.set(number, { start, fetch: member.fetchCount, sinceMs, dueMs, limitMs })
         }
         return claimed
       }),
@@ -147,6 +149,13 @@ export class ShareBridge implements LeaderPart, StoreShare {
       },
     )
     return { ...records, isCommitted }
+  }
+
+  busySinceMs(memberId: string, client: ShareClient): number | undefined {
+    const member = this.#members.get(memberId)
+    if (member?.client !== client) return undefined
+    const isOpen = (lock: Lock): boolean => lock.limitMs > 0 && lock.fetch >= member.currentFetch
+    return [...member.locks.values()].findLast(isOpen)?.sinceMs
   }
 
   /** Applies all of the acknowledgements or none. */
