@@ -9,17 +9,17 @@ import { Hono } from 'hono'
 import { KafkaError } from 'klamm'
 import { z } from 'zod'
 import { stopSignal } from './stop-signal.ts'
-import { openWebhooks, Webhook } from './webhooks.ts'
+import { Webhook, webhooks } from './webhooks.ts'
 
 const stopped = once(stopSignal(), 'abort')
-await using webhooks = await openWebhooks('webhook-service')
+// Otherwise the first request would wait until the queue is created.
+await webhooks.open()
 const app = new Hono()
 
 app.post('/webhooks', async context => {
   const webhook = Webhook.safeParse(await context.req.json().catch(() => undefined))
   if (!webhook.success) return context.json({ error: z.prettifyError(webhook.error) }, 400)
-  // An HTTP client will not wait two minutes for a cluster that is unavailable.
-  const { id } = await webhooks.add('post', webhook.data, { signal: AbortSignal.timeout(10_000) })
+  const { id } = await webhooks.add('post', webhook.data)
   return context.json({ id }, 202, { Location: `/webhooks/${id}` })
 })
 
@@ -43,3 +43,4 @@ const server = serve({ fetch: app.fetch, hostname: '127.0.0.1', port }, address 
 })
 await stopped
 await once(server.close(), 'close')
+await webhooks.close()

@@ -4,13 +4,11 @@
 import { once } from 'node:events'
 import { UnrecoverableError } from 'klamm'
 import { stopSignal } from './stop-signal.ts'
-import { openWebhooks } from './webhooks.ts'
+import { webhooks } from './webhooks.ts'
 
 const stopped = once(stopSignal(), 'abort')
-// Closing the queue waits for the webhooks that are being posted.
-await using webhooks = await openWebhooks('webhook-worker')
 
-const worker = webhooks.worker(
+const worker = await webhooks.worker(
   async ({ id, data: { url, body }, attemptsMade }, { signal }) => {
     const response = await fetch(url, {
       method: 'POST',
@@ -31,3 +29,5 @@ const worker = webhooks.worker(
 // Without a listener, the worker would log failures as warnings.
 worker.on('failed', ({ id }, error) => console.log(`webhook ${id}: ${error.message}`))
 await stopped
+// This waits for the webhooks that are being posted.
+await webhooks.close()

@@ -1,15 +1,20 @@
 // Counts the records of a topic by key and minute, exactly once, in any number of processes.
 
-import { json, type Kafka, string } from 'klamm'
-
-const day = 86_400_000
+import { defineQueue, type Kafka, string, typed } from 'klamm'
 
 /** Each key of the queue is one window: the record's key, and the minute of its timestamp. */
 export async function openCounts(kafka: Kafka, name: string) {
-  const counts = await kafka.queue(name, { state: json<number>(), partitions: 3 })
-  counts.worker((_job, { state }) => state.set((state.value ?? 0) + 1, { ttl: 7 * day }), {
-    concurrency: 100,
+  const counts = defineQueue(name, {
+    defaults: '0.8',
+    client: kafka,
+    partitions: 3,
+    state: typed<number>(),
+    jobs: { count: {} },
   })
+  await counts.worker(
+    { count: (_job, { state }) => state.set((state.value ?? 0) + 1, { ttl: '7d' }) },
+    { concurrency: 100 },
+  )
   return counts
 }
 
@@ -23,7 +28,8 @@ export async function feed(kafka: Kafka, topic: string, queue: string, signal: A
     eachMessage({ key, timestamp }, output) {
       if (key === null) return
       const minute = new Date(timestamp).toISOString().slice(0, 16)
-      output.enqueue({ topic: queue, key: `${key} ${minute}`, value: '' })
+      const headers = { 'klamm.name': 'count' }
+      output.enqueue({ topic: queue, key: `${key} ${minute}`, value: '', headers })
     },
   })
 }

@@ -6,14 +6,14 @@ import { feed, openCounts } from './counts.ts'
 
 await using cluster = await startCluster({ config: { 'group.initial.rebalance.delay.ms': 0 } })
 await cluster.ready()
-const kafka = cluster.client()
+const kafka = cluster.client({ defaults: '0.8' })
 await using admin = kafka.admin()
 const configs = { 'retention.ms': -1 }
 await admin.createTopics({ topics: [{ topic: 'views', numPartitions: 2, configs }] })
 
-await using counts = await openCounts(kafka, 'view-counts')
+const counts = await openCounts(kafka, 'view-counts')
 const stop = new AbortController()
-const feeding = feed(kafka, 'views', counts.topic, stop.signal)
+const feeding = feed(kafka, 'views', counts.name, stop.signal)
 
 const noon = Date.parse('2026-03-01T12:00Z')
 const views = Array.from({ length: 300 }, (_, i) => ({
@@ -31,3 +31,4 @@ await feeding
 
 for (const { key, value } of (await counts.getStates()).states) console.log(key, value)
 console.log('one window:', await counts.getState('/cart 2026-03-01T12:01'))
+await counts.close()

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { serve } from '@hono/node-server'
 import { Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
-import { json, startCluster } from 'klamm'
+import { defineQueue, startCluster, typed } from 'klamm'
 
 const { DATA = './data', PORT = '8080' } = process.env
 const stop = new AbortController()
@@ -30,12 +30,18 @@ async function* model(question: string, signal: AbortSignal): AsyncGenerator<str
 
 await using cluster = await startCluster({ dataDirectory: DATA, zones: 1 })
 await cluster.ready()
-const formats = { data: json<string>(), output: json<string>() }
-const answers = await cluster.client().queue('answers', formats)
+const answers = defineQueue('answers', {
+  defaults: '0.8',
+  client: cluster.client(),
+  output: typed<string>(),
+  jobs: { answer: { data: typed<string>() } },
+})
 
-answers.worker(
-  async (job, { signal }) => {
-    for await (const word of model(job.data, signal)) await job.write(word)
+await answers.worker(
+  {
+    async answer(job, { signal }) {
+      for await (const word of model(job.data, signal)) await job.write(word)
+    },
   },
   { concurrency: 100 },
 )

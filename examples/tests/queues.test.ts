@@ -10,7 +10,7 @@ const cluster = useTestCluster({ before, after, afterEach })
 /** The shop, with a bank that is down for the first `outages` calls. */
 async function testShop(outages = 0) {
   const sent: string[] = []
-  const shop = await openShop(cluster.client(), {
+  const shop = await openShop({
     async charge() {
       if (outages-- > 0) throw new Error('the bank is down')
     },

@@ -74,8 +74,9 @@ test('a card is charged once although the job is retried', async () => {
   const send = { api: 'Produce', topic: 'receipts', count: 1 } as const
   const failure = await cluster.faults.answer({ ...send, error: 'UNKNOWN_SERVER_ERROR' })
   let charges = 0
-  await using renewals = await startRenewals(cluster.client(), () => void charges++)
+  const renewals = await startRenewals(cluster.client(), () => void charges++)
   await (await renewals.add('renew', 'ada')).waitUntilFinished()
+  await renewals.close()
   assert.equal(failure.hits, 1)
   assert.equal(charges, 1, 'the card was charged twice')
 })
