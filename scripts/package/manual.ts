@@ -16,7 +16,7 @@ const readmeNote = `> You are reading the installed package.
 
 /** The contents by path, which is the same in the package and in the repository. */
 export function manualFiles(): ReadonlyMap<string, string | Buffer> {
-  const extensions = ['.md', '.json', '.yaml', '.png', '.env', '.service']
+  const extensions = ['.md', '.json', '.yaml', '.png', '.svg', '.env', '.service']
   const paths = filesBelow(['README.md', 'SECURITY.md', 'docs', 'deploy'], extensions)
   const shipped = new Set(paths.filter(path => !path.startsWith('docs/internals/')))
   const contentsOf = (path: string): string | Buffer => {

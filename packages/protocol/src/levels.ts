@@ -1,5 +1,5 @@
 // The `klamm.version` from which a cluster has each feature. Brokers write a new format, and
-// clients rely on it, only from that level. The formats are in docs/reference/formats.md.
+// clients rely on it, only from that level. The formats are in docs/internals/formats.md.
 
 export const levels = {
   // Release 0.1.0.

@@ -110,6 +110,20 @@ test('the benchmarks of README.md run', async () => {
   }
 })
 
+test('the fault search of README.md reports the lines that the page shows', async () => {
+  const blocks = /```js\n\/\/ (\S+)\n(.*?)```.*?```sh\nnpx (.*?)```.*?```text\n(.*?)\n```/s
+  const [, name = '', code = '', command = '', report = ''] =
+    blocks.exec(readFile('README.md')) ?? []
+  const [cwd, application] = [emptyWorkspace(), await installedApplication()]
+  linkPackages(application, cwd)
+  writeFileSync(join(cwd, name), code)
+  const env = { ...process.env, PATH: `${application}/node_modules/.bin:${process.env.PATH}` }
+  const search = execute('sh', ['-c', command], { cwd, env, timeout: 240_000 })
+  await expect(search).rejects.toMatchObject({ code: 1 })
+  const { stdout, stderr } = await search.catch(error => error)
+  for (const line of report.split('\n')) expect(stdout + stderr).toContain(line)
+})
+
 test('the first pages have no `using` declaration, also in fragments that do not run', () => {
   expect(firstPages.filter(page => /\busing \w+ =/.test(readFile(page)))).toEqual([])
 })

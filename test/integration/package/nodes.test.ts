@@ -33,20 +33,22 @@ test.each(versions)('on Node %s the library works and changes no global state', 
 })
 
 test.each(versions)(
-  "on Node %s the README's failover runs with a data directory, also under --watch",
+  "on Node %s the README's cluster prints its output, also under --watch with a data directory",
   async version => {
     const [directory, node] = await Promise.all([applicationDirectory(), nodeOf(version)])
-    const [, readme = ''] =
-      /```ts run\n([^`]*startCluster.*?)```/s.exec(readFile('README.md')) ?? []
+    const [, readme = '', printed = ''] =
+      /```ts run\n(.*?)```\s+```text\n(.*?)```/s.exec(readFile('README.md')) ?? []
     const program = readme.replace('startCluster({', "startCluster({ dataDirectory: 'data',")
     expect(program).not.toBe(readme)
-    const result = 'sent welcome to ada@example.com'
-    writeFileSync(join(directory, 'job.mjs'), program)
-    expect(await run(directory, node, 'job.mjs')).toMatchObject({
-      status: 0,
-      stdout: `${result}\n`,
-    })
-    const watcher = spawn(node, ['--watch', 'job.mjs'], { cwd: directory })
+    writeFileSync(join(directory, 'try.mjs'), readme)
+    const { status, stdout, stderr } = await run(directory, node, 'try.mjs')
+    expect({ status, stderr }).toEqual({ status: 0, stderr: '' })
+    // Records of different partitions arrive in any order.
+    const sorted = (text: string) =>
+      text.replaceAll(/(^. got .*\n)+/gm, lines => lines.split(/^/m).sort().join(''))
+    expect(sorted(stdout)).toBe(sorted(printed))
+    writeFileSync(join(directory, 'try.mjs'), program)
+    const watcher = spawn(node, ['--watch', 'try.mjs'], { cwd: directory })
     onTestFinished(() => void watcher.kill())
     let output = ''
     for (const stream of [watcher.stdout, watcher.stderr])
@@ -54,7 +56,7 @@ test.each(versions)(
         output += chunk
       })
     await expect.poll(() => output, { timeout: 180_000 }).toMatch(/(Completed|Failed) running/)
-    expect(output).toContain(result)
+    expect(output.split('\n')).toEqual(expect.arrayContaining(printed.split('\n')))
     expect(output).toContain('Completed running')
   },
 )

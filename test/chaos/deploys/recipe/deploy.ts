@@ -11,7 +11,7 @@ import { report } from '../platform.ts'
 import { type Build, type Builder, buildPlain } from './builds.ts'
 import { Instance } from './instance.ts'
 import { Load } from './load.ts'
-import { checkReadme, furtherVariable, guide, variablesIn } from './manual.ts'
+import { furtherVariable, guide, variablesIn } from './manual.ts'
 
 /** Each machine has a port for peers, HTTP and metrics. The last one has no disk. */
 const machines = { blue: [0, 1, 2], green: [3, 4, 5], api: 6, count: 7 } as const
@@ -19,7 +19,6 @@ const addEveryMs = 700
 
 /** Resolves with a summary. */
 export async function deployRecipe(builder: Builder, directory: string): Promise<string> {
-  checkReadme()
   const build = await builder(join(directory, 'project'))
   const startMs = performance.now()
   await using service = new Service(build, directory, await freePorts(3 * machines.count))

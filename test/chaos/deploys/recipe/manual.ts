@@ -1,6 +1,5 @@
 // Reads programs and variables from the manual's own text.
 
-import assert from 'node:assert/strict'
 import { parseEnv } from 'node:util'
 import { present } from '@klamm/base'
 import { readFile } from '../../../../scripts/repository.ts'
@@ -32,11 +31,4 @@ export function variablesIn(page: string, heading: string): NodeJS.Dict<string> 
 export function furtherVariable(suffix: string): NodeJS.Dict<string> {
   const found = new RegExp(`\`(\\w+${suffix}=.*?)\``).exec(sectionOf(guide, 'Variables'))
   return parseEnv(present(found?.[1], `a variable that ends with ${suffix} in ${guide}`))
-}
-
-/** The README repeats the guide's recipe, so one test covers both. */
-export function checkReadme(): void {
-  const program = /```js\n(.*?)```/s.exec(sectionOf('README.md', 'In production'))?.[1]
-  assert.equal(program, filesIn(guide, 'The recipe')['main.js'])
-  assert.deepEqual(variablesIn('README.md', 'In production'), variablesIn(guide, 'Variables'))
 }
