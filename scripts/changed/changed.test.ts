@@ -31,7 +31,7 @@ test.each([
   ['packages/cli/src/commands/acl.ts', ['test/acl.test.ts'], 0],
   ['test/whole.test.ts', ['test/whole.test.ts'], 0],
   ['test/deleted.test.ts', [], 0],
-  ['docs/a.md', ['scripts/links.test.ts'], 0],
+  ['README.md', ['scripts/links.test.ts'], 0],
 ])('a change to %s runs its closest tests, and counts the others', (path, tests, distantCount) => {
   expect(testsFor([path], sources)).toMatchObject({ tests, distantCount })
 })
