@@ -1,9 +1,9 @@
 // The published pages follow from the stored results, and never pass off two builds as one.
 
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { readFile, repositoryRoot } from '../../../scripts/repository.ts'
 import { lineOf } from '../comparison.ts'
@@ -55,8 +55,7 @@ test('all missing prerequisites are named at once', async () => {
 })
 
 test('only a change to the product makes another build, and it must be committed', () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'klamm-origin-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  const cwd = temporaryDirectory()
   const config = ['user.name=test', 'user.email=test@example.com', 'commit.gpgsign=false']
   const git = (...args: string[]) =>
     execFileSync('git', [...config.flatMap(each => ['-c', each]), ...args], { cwd })
