@@ -32,6 +32,10 @@ export function manifestOf(built: Package): object {
       hasCommand ? ['klamm.js', controlApiFile] : [],
     ),
     ...(hasCommand ? { bin: { klamm: 'klamm.js' }, imports: { '#client': './client.js' } } : {}),
+    // TypeScript's older resolution ignores `exports`, and this subpath is no file's name.
+    ...(hasCommand && {
+      typesVersions: { '*': { [preload.subpath.slice(2)]: [`./${preload.name}.d.ts`] } },
+    }),
     dependencies: Object.fromEntries(dependencies.map(each => [each, versions.get(each)])),
     ...(hasCommand
       ? { optionalDependencies: manifestIn('packages/base').optionalDependencies }
