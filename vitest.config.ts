@@ -32,8 +32,12 @@ const waiting = {
   maxConcurrency: 15,
 }
 
-/** These keep all cores busy by themselves, with clients that a change of leader would fail. */
-const runAlone: readonly string[] = ['test/integration/interop/interop.test.ts']
+const runAlone: readonly string[] = [
+  // It keeps all cores busy by itself, with clients that a change of leader would fail.
+  'test/integration/interop/interop.test.ts',
+  // A stall of a second lets its record locks expire.
+  'test/integration/client/share-consumer.test.ts',
+]
 
 const observesProcess =
   /(?<!using \w+ = )vi\.spyOn|diagnostics_channel|memoryUsage|getActiveResources/
