@@ -440,4 +440,12 @@ export const exceptions: readonly Exception[] = [
     was: 'expect(stderr).toContain(message)',
     now: "expect(existsSync(join(cwd, 'data')), stderr).toBe(true)",
   },
+  {
+    releases: ['0.7.0'],
+    file: 'test/integration/kafkajs/kafkajs-programs.ts',
+    corrected: 'None: KafkaJS itself crashes again if an old socket ends after its restart.',
+    when: "name === 'again'",
+    was: 'expect(results[1]).toEqual(results[0])',
+    now: 'expect(results[1]).toEqual({ ...results[0], restarts: [true] })',
+  },
 ]
