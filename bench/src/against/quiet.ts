@@ -13,7 +13,8 @@ export async function untilQuiet(
   { stepMs }: Pick<Timing, 'stepMs'>,
   intervalMs = 500,
 ): Promise<boolean> {
-  const usedMs = (): number => cpus().reduce((ms, { times }) => ms + times.user + times.sys, 0)
+  const usedMs = (): number =>
+    cpus().reduce((ms, { times }) => ms + times.user + times.nice + times.sys, 0)
   execFileSync('sync')
   for (let waitedMs = 0; waitedMs < stepMs; waitedMs += intervalMs) {
     const beforeMs = usedMs()

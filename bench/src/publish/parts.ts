@@ -50,7 +50,7 @@ export const parts: readonly Part[] = [
     heading: 'A service with twenty queues',
     minutes: 10,
     needs: ['replicated queues'],
-    loads: 'queue --loads service --systems klamm,rabbitmq,bullmq-3,jetstream,bullmq',
+    loads: 'queue --loads service --systems klamm,rabbitmq,bullmq-3,bullmq',
     full: '--rounds 3',
   },
   {
@@ -102,6 +102,15 @@ export const parts: readonly Part[] = [
     needs: ['replicated queues'],
     loads: 'queue --loads rates --systems klamm,rabbitmq,bullmq-3,jetstream',
     full: '--rounds 1',
+  },
+  {
+    ...queue,
+    name: 'backlog',
+    heading: 'A backlog',
+    minutes: 7,
+    needs: ['single queues'],
+    loads: 'queue --loads backlog --systems klamm,bullmq,pg-boss',
+    full: '',
   },
   {
     ...cluster,

@@ -29,7 +29,7 @@ export type Results = ReadonlyMap<string, Stored>
 /** What the package's code is built from. A change to tests or pages keeps the results valid. */
 const product = [
   ...['packages', 'scripts/package', 'scripts/release.ts', 'pnpm-lock.yaml'],
-  ...[':!*.test.ts', ':!*.snap', ':!*.md'],
+  ...[':!*.test.ts', ':!*.snap', ':!*.md', ':!*/scripts/*.txt'],
 ]
 
 function git(cwd: string, ...args: string[]): string {

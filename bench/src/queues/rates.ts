@@ -27,6 +27,8 @@ export async function measureRates(
       const service = await Service.start(stack, entrant)
       const { name: system, durability = 'unknown' } = entrant
       await service.load(warmUpRate, warmUpSeconds)
+      // What the warm-up has left to do must not count for the lowest rate.
+      await service.load(Math.min(...rates), turnSeconds / 2)
       for (const rate of isQuick ? rates.slice(0, 2) : rates) {
         const { latenciesMs, behindMs } = await service.load(rate, turnSeconds, 'due')
         const [p50Ms, p99Ms] = [percentileOf(latenciesMs, 50), percentileOf(latenciesMs, 99)]
