@@ -9,7 +9,7 @@ import { parseArgs } from 'node:util'
 import { changedFiles, readSources } from './changed/files.ts'
 import { suitesFor } from './changed/suites.ts'
 import { testsFor } from './changed/tests.ts'
-import { repositoryRoot, simulationTests } from './repository.ts'
+import { readFile, repositoryRoot, simulationTests } from './repository.ts'
 
 const usage = `Usage: npm run check -- [OPTIONS]
 
@@ -73,7 +73,11 @@ function planOf(changed: readonly string[]): Plan {
   const hasCode = changed.some(path => !/\.(?:md|txt|svg|png)$/.test(path))
   const own = [...(paths.length > 0 ? checksOf(paths) : []), ...(hasCode ? wholeChecks : [])]
   const knownBugs = importers.filter(path => path.startsWith('test/simulation/mutations/'))
-  const suites = suitesFor([...changed, ...knownBugs])
+  const pages = paths.filter(path => path.endsWith('.md') && /^```ts run/m.test(readFile(path)))
+  const suites = [
+    ...suitesFor([...changed, ...knownBugs]),
+    ...(pages.length > 0 ? [`npx vitest run manual/docs -t 'type-check|${pages.join('|')}'`] : []),
+  ]
   console.log(`changed files: ${changed.length}; their test files: ${tests.length}`)
   const advice = [
     ...(distantCount > 0
@@ -124,6 +128,8 @@ function main(): void {
   if (values.help) return void console.log(usage)
   if (positionals.length > (values.changed ? 1 : 0)) throw new Error(usage)
   const plan = values.changed ? planOf(changedFiles(repositoryRoot, positionals[0])) : everything
+  if (plan.checks.length + plan.tests.length === 0)
+    return void console.log('nothing was checked; name an earlier commit, as in --changed HEAD~1')
   if (!check(values['no-tests'] ? { ...plan, tests: [] } : plan)) process.exitCode = 1
 }
 

@@ -20,6 +20,7 @@ const sources = new Map(
     'test/direct.test.ts': "import '@klamm/a/x/rule'",
     'test/whole.test.ts': "import '@klamm/a'",
     'test/acl.test.ts': "import './klamm-command.ts'; klamm('acl add')",
+    'test/cli-produce.test.ts': "import './klamm-command.ts'; produce()",
     'scripts/links.test.ts': '',
   }),
 )
@@ -29,6 +30,7 @@ test.each([
   ['packages/a/src/y/alone.ts', ['test/whole.test.ts'], 0],
   ['packages/a/src/x/scripts/a.txt', ['packages/a/src/x/user.test.ts'], 0],
   ['packages/cli/src/commands/acl.ts', ['test/acl.test.ts'], 0],
+  ['packages/cli/src/commands/produce.ts', ['test/cli-produce.test.ts'], 0],
   ['test/whole.test.ts', ['test/whole.test.ts'], 0],
   ['test/deleted.test.ts', [], 0],
   ['README.md', ['scripts/links.test.ts'], 0],

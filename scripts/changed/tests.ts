@@ -22,6 +22,7 @@ const readers: readonly (readonly [changed: RegExp, tests: RegExp])[] = [
     /^packages\/(?:cli\/src\/commands|\w+\/src\/(?:config|settings))\//,
     /^scripts\/(?:reference|configs)\./,
   ],
+  [/^(?:README\.md|bench\/(?:RESULTS|results))/, /\/publish\.test\./],
   [/package\.json$/, /^scripts\/(?:libraries|package-manifest)\./],
   [/^scripts\/site\//, /\/site\.test\./],
   [/alerts.*\.ya?ml$/, /^scripts\/alerts\./],
@@ -61,14 +62,16 @@ function beside(path: string, tests: readonly string[]): string[] {
   return found.length > 0 ? found : beside(folder, tests)
 }
 
-/** The two files that run a command of `klamm` most often. */
+/** Two files that run a command of `klamm`: the one with its name, then by the number of calls. */
 function ofCommand(path: string, tests: readonly string[], sources: Sources): string[] {
   const name = /^packages\/cli\/src\/commands\/([a-z]+)/.exec(path)?.[1]
   if (name === undefined || isTest(path)) return []
   const call = new RegExp(`[([]['\`]${name}[' ]`, 'g')
+  const countIn = (each: string): number =>
+    each.endsWith(`/cli-${name}.test.ts`) ? Infinity : (sources.get(each)?.match(call)?.length ?? 0)
   return tests
     .filter(each => /klamm-(?:command|process)/.test(sources.get(each) ?? ''))
-    .map(each => ({ each, count: sources.get(each)?.match(call)?.length ?? 0 }))
+    .map(each => ({ each, count: countIn(each) }))
     .filter(({ count }) => count > 0)
     .sort((a, b) => b.count - a.count)
     .slice(0, 2)
