@@ -44,8 +44,9 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      # The scripts install their own Node only on Linux.
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 24
       - run: npm run build
       - run: npm test

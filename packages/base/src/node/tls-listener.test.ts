@@ -72,7 +72,10 @@ async function silent(port: number, localAddress: string): Promise<Socket> {
   return socket
 }
 
-test('many idle handshakes from one address do not lock out other clients', async () => {
+// Other systems have no second loopback address.
+const onLinux = test.runIf(process.platform === 'linux')
+
+onLinux('many idle handshakes from one address do not lock out other clients', async () => {
   const { port, close } = await listening(own)
   const slow = await silent(port, '127.0.0.2')
   const first = await silent(port, '127.0.0.1')
