@@ -116,16 +116,21 @@ function files(name: string, project: string): Part {
 /** Both tiers compile them all. CI runs files of the oldest release and the last two. */
 function releasedPrograms(full: boolean): Part[] {
   const releases = [...judgedReleases()].reverse()
+  const program = 'test/compatibility/programs/main.ts'
+  if (full) {
+    // In one process, a file that is the same in several releases runs once.
+    const args = [program, '--from', ...releases.map(([release]) => release)]
+    const obstacle = releases.map(([, commit]) => missingHistory(commit)).find(Boolean)
+    return [{ name: 'released', args, runsAlone: true, obstacle }]
+  }
   // Today's tests include the last release's, except those that were edited.
   const ofLast = ['--edited', 'integration/examples']
-  const ofEarlier = ['queue-api/steps', 'server/jobs', 'outbox', 'cli-job-store', 'tools-agree']
+  const ofEarlier = ['/steps.test', 'server/jobs', 'outbox', 'cli-job-store', 'tools-agree']
   return releases.map(([release, commit], i) => {
     const ofOther = i === 1 || i === releases.length - 1 ? ofEarlier : ['--only', 'types']
-    const selection = full ? [] : [...(i === 0 ? ofLast : ofOther), '--workers', '2']
     return {
       name: `released-${release}`,
-      args: ['test/compatibility/programs/main.ts', ...selection, '--from', release],
-      runsAlone: full,
+      args: [program, ...(i === 0 ? ofLast : ofOther), '--workers', '2', '--from', release],
       obstacle: missingHistory(commit),
     }
   })
