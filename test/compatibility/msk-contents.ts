@@ -58,6 +58,12 @@ export async function fillMsk({ msk, scaling }: Clients): Promise<void> {
       PredefinedMetricSpecification: { PredefinedMetricType: 'KafkaBrokerStorageUtilization' },
     },
   })
+  // From 0.8.0 on, for version 3 of the file.
+  const express = await msk.createCluster({
+    ...{ ...smallest, ClusterName: 'with-express', NumberOfBrokerNodes: 3 },
+    BrokerNodeGroupInfo: { InstanceType: 'express.m7g.large', ClientSubnets: ['a', 'b', 'c'] },
+  })
+  await leaves(msk, express.ClusterArn ?? '', 'CREATING')
 }
 
 /** Everything that the API describes, as plain JSON. */
