@@ -90,6 +90,16 @@ test('a failure in the full tier stops the release', () => {
   expect(state()).toEqual(['Begin', '', ''])
 })
 
+test('work during the tests stops the release, and is kept', () => {
+  const work = 'git commit -q --allow-empty -m Mine && echo mine > README.md'
+  const { root, git, state } = repository({
+    'test/long/main.ts': `(await import('node:child_process')).execSync('${work}')`,
+  })
+  expect(() => makeRelease(root, '1.10.0')).toThrow('the checkout changed')
+  expect(state()).toEqual(['Mine\nBegin', '', ''])
+  expect(git('show', 'stash:README.md')).toBe('mine')
+})
+
 test('setting the version commits nothing', () => {
   const { root, state } = repository()
   setVersion(root, '2.0.0')

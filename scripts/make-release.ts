@@ -35,7 +35,7 @@ export function setVersion(root: string, version: string): void {
   }
 }
 
-/** If a step fails, the files are restored, and nothing is committed. */
+/** If a step fails, the changes are stashed, because some may be the user's. */
 export function makeRelease(root: string, version: string): void {
   const tag = `v${version}`
   const recording = `test/compatibility/releases/${version}`
@@ -51,19 +51,30 @@ export function makeRelease(root: string, version: string): void {
   }
   // Fails now, and not after the build, if git does not know the user's name.
   git(root, 'var', 'GIT_COMMITTER_IDENT')
-  const start = git(root, 'rev-parse', 'HEAD')
+  const state = (): string =>
+    ['rev-parse HEAD', 'status --porcelain', 'diff HEAD']
+      .map(line => git(root, ...line.split(' ')))
+      .join()
+  let isCommitted = false
   try {
     setVersion(root, version)
+    const tested = state()
     // Before the notes name the tag, from which the tests would try to upgrade.
     run(root, 'test/long/main.ts', '--full')
+    if (state() !== tested) throw new Error('the checkout changed while the tests ran')
     edit(root, notesPage, text => text.replace(unreleased, `| ${version} | ${tag} |`))
     run(root, 'scripts/build.ts')
     run(root, 'test/compatibility/main.ts', version)
     git(root, 'add', recording)
     git(root, 'commit', '--all', '--message', `Release ${version}`)
+    isCommitted = true
     git(root, 'tag', '--annotate', '--message', `Klamm ${version}`, tag)
   } catch (error) {
-    git(root, 'reset', '--hard', start)
+    if (isCommitted) git(root, 'reset', '--soft', 'HEAD~')
+    if (git(root, 'status', '--porcelain', '--untracked-files=normal') !== '') {
+      git(root, 'stash', '--include-untracked', '--message', `Failed release ${version}`)
+      console.error("the uncommitted changes were moved to git's stash")
+    }
     rmSync(join(root, recording), { recursive: true, force: true })
     throw error
   }
@@ -108,6 +119,8 @@ function main(): void {
   else if (version === undefined || positionals.length > 1) throw new Error(usage)
   else if (values['set-version']) setVersion(repositoryRoot, version)
   else {
+    // Ctrl-C also ends the running step, whose failure restores the files.
+    process.on('SIGINT', () => {})
     makeRelease(repositoryRoot, version)
     console.log(`Committed and tagged v${version}. To share it: git push --atomic --follow-tags`)
   }
