@@ -79,6 +79,7 @@ function planOf(changed: readonly string[]): Plan {
     ...(pages.length > 0 ? [`npx vitest run manual/docs -t 'type-check|${pages.join('|')}'`] : []),
   ]
   console.log(`changed files: ${changed.length}; their test files: ${tests.length}`)
+  for (const path of tests) console.log(`  ${path}`)
   const advice = [
     ...(distantCount > 0
       ? [`Left to CI: ${distantCount} test files that import it indirectly.`]

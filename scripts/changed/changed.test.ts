@@ -21,7 +21,7 @@ const sources = new Map(
     'test/whole.test.ts': "import '@klamm/a'",
     'test/acl.test.ts': "import './klamm-command.ts'; klamm('acl add')",
     'test/cli-produce.test.ts': "import './klamm-command.ts'; produce()",
-    'scripts/links.test.ts': '',
+    'scripts/links.test.ts': "readFile('docs/links.txt')",
   }),
 )
 
@@ -33,6 +33,7 @@ test.each([
   ['packages/cli/src/commands/produce.ts', ['test/cli-produce.test.ts'], 0],
   ['test/whole.test.ts', ['test/whole.test.ts'], 0],
   ['test/deleted.test.ts', [], 0],
+  ['docs/links.txt', ['scripts/links.test.ts'], 0],
   ['README.md', ['scripts/links.test.ts'], 0],
 ])('a change to %s runs its closest tests, and counts the others', (path, tests, distantCount) => {
   expect(testsFor([path], sources)).toMatchObject({ tests, distantCount })
@@ -65,4 +66,6 @@ test("a branch's commits count, and so do deleted and untracked files", () => {
   expect(changedFiles(cwd, undefined)).toEqual(['committed', 'deleted', 'new ü'])
   expect(changedFiles(cwd, 'HEAD')).toEqual(['deleted', 'new ü'])
   expect(() => changedFiles(cwd, 'typo')).toThrow("no 'typo'")
+  writeFileSync(join(cwd, '.git/shallow'), git('rev-parse HEAD'))
+  expect(() => changedFiles(cwd, undefined)).toThrow('--unshallow')
 })

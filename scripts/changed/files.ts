@@ -12,9 +12,13 @@ export function changedFiles(cwd: string, base: string | undefined): string[] {
   const candidates = base === undefined ? ['origin/main', 'main'] : [base]
   const commit = candidates
     .map(each => spawnSync('git', ['merge-base', '--', each, 'HEAD'], { cwd, encoding: 'utf8' }))
-    .find(({ status }) => status === 0)
+    .find(({ status }) => status === 0 || status === 1)
   if (commit === undefined)
     throw new Error(`--changed needs a commit to compare with, and git has no '${candidates[0]}'`)
+  if (commit.status === 1)
+    throw new Error(
+      '--changed finds no common commit; in a shallow clone, run `git fetch --unshallow`',
+    )
   const list = (...args: string[]): string[] =>
     execFileSync('git', args, { cwd, encoding: 'utf8' }).split('\0').filter(Boolean)
   return [

@@ -23,6 +23,8 @@ const readers: readonly (readonly [changed: RegExp, tests: RegExp])[] = [
     /^scripts\/(?:reference|configs)\./,
   ],
   [/^(?:README\.md|bench\/(?:RESULTS|results))/, /\/publish\.test\./],
+  [/^test\/regressions\//, /\/regressions\.test\./],
+  [/^test\/compatibility\/releases\//, /^test\/compatibility\/releases\.test\./],
   [/package\.json$/, /^scripts\/(?:libraries|package-manifest)\./],
   [/^scripts\/site\//, /\/site\.test\./],
   [/alerts.*\.ya?ml$/, /^scripts\/alerts\./],
@@ -47,7 +49,10 @@ export function testsFor(changed: readonly string[], sources: Sources): Selectio
     const patterns = readers.filter(([files]) => files.test(path))
     const ofReaders = all.filter(each => patterns.some(([, pattern]) => pattern.test(each)))
     const isUnlinked = distances.length === 0 && patterns.length === 0 && !isTest(path)
-    const others = [...(isUnlinked ? beside(path, all) : []), ...running]
+    const others = [
+      ...(isUnlinked ? [...beside(path, all), ...naming(path, all, sources)] : []),
+      ...running,
+    ]
     for (const each of [...ofReaders, ...others]) tests.add(each)
   }
   const importers = changed.flatMap(path => graph.get(path) ?? [])
@@ -60,6 +65,11 @@ function beside(path: string, tests: readonly string[]): string[] {
   if (!folder.includes('/')) return []
   const found = tests.filter(each => posix.dirname(each) === folder)
   return found.length > 0 ? found : beside(folder, tests)
+}
+
+/** For a data file: the tests that have its path in their text. */
+function naming(path: string, tests: readonly string[], sources: Sources): string[] {
+  return path.includes('/') ? tests.filter(each => sources.get(each)?.includes(path)) : []
 }
 
 /** Two files that run a command of `klamm`: the one with its name, then by the number of calls. */
