@@ -205,3 +205,46 @@ test('the option is refused for a cluster without a lease, and without a disk', 
   const spec = { backup: backupIn('refused') }
   await expect(startCluster(spec)).rejects.toThrow('needs a data directory')
 })
+
+/** An instance that may found a cluster of one, unless `at` is another's port. */
+async function member(name: string, backup = {}, at?: number, options: BrokerOptions = {}) {
+  const listen = `127.0.0.1:${await freePorts(1)}`
+  return await instance(name, {
+    join: at === undefined ? listen : `127.0.0.1:${at}`,
+    expect: 1,
+    logLevel: 'silent',
+    peers: { listen, secret: 's'.repeat(32) },
+    backup: { ...backupIn(name), leaseMs: 5_000, ...backup },
+    ...options,
+  })
+}
+
+test("a preview cannot join the backup's cluster, and a one-off process can", async () => {
+  const port = await freePorts(1)
+  const peers = { listen: `127.0.0.1:${port}`, secret: 's'.repeat(32) }
+  await using production = await member('guests', {}, port, { peers })
+  await append(production.client())
+  await production.client().admin().backUpNow()
+  await using preview = await member('guests', { runsAs: 'preview' }, port)
+  await expect(preview.ready()).rejects.toThrow('leads this preview')
+  await using script = await member('guests', { runsAs: 'one-off' }, port)
+  expect(await append(script.client())).toBe(1)
+})
+
+test('a cluster does not restore a history that another one has overtaken', async () => {
+  await using production = await instance('overtaken')
+  await append(production.client())
+  await production.close()
+  const [{ signal }, path] = [new AbortController(), newDisk()]
+  const point = await RestorePoint.open(openObjectStore(backupIn('overtaken')), {}, signal)
+  const brokers = [{ brokerId: 1, zone: 'a', isVoter: true }]
+  const history = await restoreDirectory(point, { path, brokers, onProgress() {} }, signal)
+  await using copy = await instance('overtaken', { dataDirectory: path })
+  await append(copy.client())
+  await copy.close()
+
+  await using outdated = await member('overtaken', { history: 'original' })
+  await expect(outdated.ready()).rejects.toThrow('has newer points')
+  await using restored = await member('overtaken', { history })
+  expect(await append(restored.client())).toBe(2)
+})
