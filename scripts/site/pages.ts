@@ -99,6 +99,8 @@ function isInClone(folder: string): boolean {
 }
 
 function languageOf(source: string): string {
+  // Highlighting these hundreds of files would slow the build.
+  if (/^(?:packages|test)\//.test(source)) return 'txt'
   const extension = posix.extname(source).slice(1)
   if (source.endsWith('Dockerfile')) return 'docker'
   if (['env', 'service'].includes(extension)) return 'ini'
