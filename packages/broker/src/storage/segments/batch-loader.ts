@@ -47,6 +47,11 @@ export class BatchLoader {
   readonly #maxLoadBytes: number
   /** The index pages that are being loaded, with who waits for them. */
   readonly #pages = new Map<IndexChunk, Set<() => void>>()
+  /**
+   * Loaded pages whose reader has not returned. If one is evicted before that, the reader takes it
+   * from the page cache, because it might lose every further load in the same way.
+   */
+  readonly #awaited = new WeakSet<IndexChunk>()
 
   constructor(options: LoaderOptions) {
     const { engine, clock, readCacheBytes = 32 * mebibyte, readThreads = 4 } = options
@@ -182,7 +187,7 @@ export class BatchLoader {
       return fits(known.batches[known.find(cursor.offset)]?.size ?? 0) ? known : 'full'
     }
     const chunk = index.chunkWith(cursor.offset)
-    if (chunk !== undefined && this.#isPageOnDisk(chunk)) {
+    if (chunk !== undefined && !this.#awaited.delete(chunk) && this.#isPageOnDisk(chunk)) {
       return this.#mayStart(false, mode) ? chunk : 'refused'
     }
     for (let n = index.findPosition(cursor.offset), isFirst = true; ; n = index.next(n)) {
@@ -249,6 +254,7 @@ export class BatchLoader {
       parts: () => (page === undefined || !this.isOn ? [] : [pagePart(page)]),
       done: bytes => {
         this.#pages.delete(chunk)
+        if (waiting.size > 0) this.#awaited.add(chunk)
         if (this.isOn) this.#options.pages.loaded(chunk, bytes)
         this.#reader.wake(waiting)
       },

@@ -1,0 +1,36 @@
+import { silentLogger } from '@klamm/base/env'
+import { SimWorld } from '@klamm/sim'
+import { expect, test } from 'vitest'
+import { openSegmentStore } from '../../../packages/broker/src/storage/segments/segment-store.ts'
+import { makeBatch } from '../../../packages/broker/src/storage/testing/batches.ts'
+
+test('a reader proceeds although its index page is evicted after every load', async () => {
+  const world = new SimWorld({ seed: 1, disk: { reads: { cacheBytes: 0, readMs: 1 } } })
+  const { clock, storage } = world.node('broker').start()
+  const countWaits = async (): Promise<number> => {
+    const store = await openSegmentStore(storage, {
+      ...{ clock, log: silentLogger, onFailure: error => expect.unreachable(`${error}`) },
+      ...{ checkpointRows: 40, pageRows: 16, segmentBytes: 10_000 },
+      ...{ cacheBytes: 0, indexCacheBytes: 0 },
+    })
+    const log = store.log('a')
+    for (let baseOffset = 0; baseOffset < 200; baseOffset++) {
+      const { bytes, header } = makeBatch({ baseOffset, count: 1, sizeBytes: 300, seed: 1 })
+      log.append(bytes, header)
+      await log.whenDurable(log.logEndOffset)
+    }
+    const request = { fromOffset: 0, maxBytes: 0, endOffset: 200, atLeastOne: true }
+    let waits = 0
+    for (; waits < 10; waits++) {
+      // A job table looks ahead in the index like this, before each read.
+      expect([...log.batches(0, 200)]).toHaveLength(200)
+      const { promise, resolve } = Promise.withResolvers<void>()
+      if (log.loaded(request, 'next', resolve).waitsFor === undefined) break
+      await promise
+    }
+    await store.close()
+    return waits
+  }
+  // One for the page, and one for the batch.
+  expect(await world.scheduler.settle(countWaits(), 60_000)).toBe(2)
+})
