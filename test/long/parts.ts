@@ -175,10 +175,10 @@ function deploys(full: boolean): Part {
 /** The forms of the recipe for a service. Each spends most of its time waiting. */
 function recipes(full: boolean): Part[] {
   const further = [
-    ...['node-http', 'express', 'fastify', 'nextjs-start'],
+    ...['node-http', 'express', 'fastify', 'nestjs', 'nextjs-start'],
     ...['sveltekit', 'sveltekit-bundled', 'worker', 'compose', 'without-workers'],
   ]
-  return ['nextjs', 'nestjs', ...(full ? further : [])].map(name => ({
+  return ['nextjs', ...(full ? further : [])].map(name => ({
     name: `recipe-${name}`,
     args: ['test/chaos/deploys/main.ts', name],
     obstacle: name === 'compose' ? missingNamespaces() : undefined,
@@ -198,11 +198,11 @@ function bugs({ full, record }: Sizing): Part[] {
   }))
 }
 
-/** CI has the oldest release and the last. */
+/** CI upgrades from the last release. Its test files open the stored data of all. */
 function upgrades(full: boolean): Part[] {
   const program = ['--disable-warning=TimeoutNegativeWarning', 'test/compatibility/upgrade/main.ts']
   return [...releaseCommits()]
-    .filter((_, i, all) => full || i === 0 || i === all.length - 1)
+    .filter((_, i, all) => full || i === all.length - 1)
     .map(([release, commit]) => ({
       name: `upgrade-${release}`,
       args: [...program, '--from', release],
