@@ -21,6 +21,7 @@ import { apiRoutes } from '../../packages/console/src/server/routes/index.ts'
 import { sessionRoutes } from '../../packages/console/src/server/routes/session.ts'
 import { autoScalingHandlers } from '../../packages/msk/src/api/auto-scaling.ts'
 import { routes as mskRoutes } from '../../packages/msk/src/api/index.ts'
+import { healthText } from '../../packages/node/src/metrics/health-metrics.ts'
 import { paths } from '../../packages/node/src/metrics/routes.ts'
 import { brokerFileSchema } from '../../packages/node/src/settings/broker-file.ts'
 import { RawClient } from '../integration/raw-client.ts'
@@ -135,11 +136,13 @@ async function servedSurface(releasedMetrics: Surface = new Map()): Promise<Surf
     const versions = Array.from({ length: maxVersion - minVersion + 1 }, (_, i) => minVersion + i)
     return [`key ${apiKey}`, leaves(versions.map(version => `v${version}`))] as const
   })
+  // A healthy cluster has no sample of its reasons, and so none of their labels.
+  const unhealthy = healthText([]).replaceAll(/^#.*/gm, '')
   // Some series appear only after their first sample, such as those of the event loop.
-  let metrics = metricsSurface(await cluster.metrics())
+  let metrics = metricsSurface((await cluster.metrics()) + unhealthy)
   for (let i = 0; i < 100 && missingFrom(metrics, releasedMetrics).length > 0; i++) {
     await sleep(200)
-    metrics = metricsSurface(await cluster.metrics())
+    metrics = metricsSurface((await cluster.metrics()) + unhealthy)
   }
   return new Map([
     ['routes', leaves(routes)],
