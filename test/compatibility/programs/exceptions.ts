@@ -393,6 +393,13 @@ export const exceptions: readonly Exception[] = [
     was: "expect(requireBundled('klamm/control-api.json'))",
     now: "expect(Object.keys(requireBundled('klamm/control-api.json').paths)).toEqual(expect.arrayContaining(Object.keys(documented.paths)))",
   },
+  ...Object.entries({ '0.6.0': '', '0.7.0': 'cli/' }).map(([release, folder]) => ({
+    releases: [release],
+    file: `test/integration/${folder}cli-test.test.ts`,
+    corrected: 'The test takes its copy for complete, but a fault has gained readDelayMs.',
+    was: "expect(requireBundled('klamm/control-api.json'))",
+    now: "expect(requireBundled('klamm/control-api.json')).toMatchObject(documented)",
+  })),
   {
     releases: ['0.3.0', '0.4.0'],
     file: 'test/integration/start-broker.test.ts',

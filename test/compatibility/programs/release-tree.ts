@@ -74,6 +74,12 @@ export function unpackRelease(commit: string, directory: string, today: Today): 
     linkModules(directory, dirname(path), today)
   }
   appendFileSync(join(directory, 'scripts/test-imports.ts'), restoreVariables)
+  // Its tests of two builds need the git history, which only today's checkout has.
+  for (const path of globSync(join(directory, 'scripts/checkout.ts')))
+    writeFileSync(
+      path,
+      `export * from ${JSON.stringify(join(repositoryRoot, 'scripts/checkout.ts'))}\n`,
+    )
   // As a user upgrades: the examples that are installed name today's tarball.
   for (const path of globSync(join(directory, 'examples/*/pnpm-workspace.yaml'))) {
     const text = readFileSync(path, 'utf8')
