@@ -447,12 +447,25 @@ export const exceptions: readonly Exception[] = [
     was: 'expect(stderr).toContain(message)',
     now: "expect(existsSync(join(cwd, 'data')), stderr).toBe(true)",
   },
-  {
-    releases: ['0.7.0'],
-    file: 'test/integration/kafkajs/kafkajs-programs.ts',
+  ...[
+    {
+      releases: ['0.3.0', '0.4.0', '0.5.0', '0.6.0'],
+      file: 'test/integration/kafkajs-programs.ts',
+    },
+    { releases: ['0.7.0'], file: 'test/integration/kafkajs/kafkajs-programs.ts' },
+  ].map(place => ({
+    ...place,
     corrected: 'None: KafkaJS itself crashes again if an old socket ends after its restart.',
     when: "name === 'again'",
     was: 'expect(results[1]).toEqual(results[0])',
     now: 'expect(results[1]).toEqual({ ...results[0], restarts: [true] })',
+  })),
+  {
+    releases: ['0.5.0'],
+    file: 'test/integration/docs.test.ts',
+    corrected: 'None: the program works as before, with a warning about code after its undos.',
+    when: "name === 'docs/queues/undo.md:5'",
+    was: 'expect(stderr.replaceAll(',
+    now: String.raw`expect(stderr.replaceAll(/^\{"level":"warn".*\n/gm, '')).toMatch(/^.*KLAMM_CODE_AFTER_UNDO.*\n.*--trace-warnings.*\n$/)`,
   },
 ]
