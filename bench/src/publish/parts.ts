@@ -14,7 +14,7 @@ export interface Part {
   readonly heading: string
   /** The anchor of its method in bench/README.md. */
   readonly method: string
-  /** Estimated, for two cores at 2 GHz. */
+  /** On two cores at 2 GHz. A part fails after three times as long. */
   readonly minutes: number
   readonly needs: readonly Need[]
   /** A benchmark's name and the arguments that select its loads. */
@@ -40,7 +40,7 @@ export const parts: readonly Part[] = [
     ...cluster,
     name: 'streams',
     heading: 'Throughput, latency and fail-over',
-    minutes: 32,
+    minutes: 30,
     loads: 'cluster --rows produce-1k,consume-1k,produce-small,latency,kill,start,idle',
     full: '--rounds 2 --klamm-warm-up 60',
   },
@@ -48,7 +48,7 @@ export const parts: readonly Part[] = [
     ...queue,
     name: 'service',
     heading: 'A service with twenty queues',
-    minutes: 10,
+    minutes: 8,
     needs: ['replicated queues'],
     loads: 'queue --loads service --systems klamm,rabbitmq,bullmq-3,bullmq',
     full: '--rounds 3',
@@ -58,7 +58,7 @@ export const parts: readonly Part[] = [
     page: 'RESULTS.md',
     heading: 'Old records',
     method: 'cold-reads',
-    minutes: 8,
+    minutes: 6,
     needs: ['kafka', 'cc'],
     loads: 'cold-reads --rows large,small',
     full: '--wait 15',
@@ -69,7 +69,7 @@ export const parts: readonly Part[] = [
     name: 'clients',
     heading: 'Producing and consuming',
     method: 'clients',
-    minutes: 7,
+    minutes: 5,
     loads: 'client',
     full: '--rounds 5',
     smoke: '--rounds 1 produce-1024-none consume-1024-none',
@@ -78,7 +78,7 @@ export const parts: readonly Part[] = [
     ...queue,
     name: 'one-node',
     heading: 'One node',
-    minutes: 4,
+    minutes: 3,
     needs: ['single queues'],
     loads: 'queue --loads bulk,single,20kb,200kb',
     full: '--rounds 3',
@@ -89,7 +89,7 @@ export const parts: readonly Part[] = [
     name: 'rebalances',
     heading: 'Rebalances',
     method: 'rebalances',
-    minutes: 4,
+    minutes: 3,
     loads: 'rebalances',
     full: '',
     smoke: '--quick',
@@ -107,7 +107,7 @@ export const parts: readonly Part[] = [
     ...queue,
     name: 'backlog',
     heading: 'A backlog',
-    minutes: 7,
+    minutes: 6,
     needs: ['single queues'],
     loads: 'queue --loads backlog --systems klamm,bullmq,pg-boss',
     full: '',
@@ -123,7 +123,7 @@ export const parts: readonly Part[] = [
     ...cluster,
     name: 'tls',
     heading: 'TLS',
-    minutes: 7,
+    minutes: 6,
     needs: ['kafka', 'openssl'],
     loads: 'cluster --rows json-lz4-java-tls',
   },
