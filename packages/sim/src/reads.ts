@@ -8,6 +8,7 @@ import type { Gate } from './gate.ts'
 
 export class SimReads implements DiskReads {
   readonly waits = { count: 0, totalMs: 0 }
+  uncachedLoads = 0
   readonly #disk: SimDisk
   readonly #gate: Gate
   readonly #options: ReadOptions
@@ -59,6 +60,7 @@ export class SimReads implements DiskReads {
     const misses = new Set(before.filter(value => value && !this.#cached.has(value))).size
     return new Promise(resolve => {
       this.#gate.after((misses + disk.random.float()) * this.#options.readMs, () => {
+        if (misses > 0) this.uncachedLoads += 1
         const values = disk.random.chance(0.5) ? before : find()
         for (const value of values) if (value !== undefined) this.touch(value)
         const found = parts.flatMap(({ from, length }, i) => {

@@ -96,6 +96,8 @@ export interface ValuePart {
 export interface DiskReads {
   /** How often, and for how long in all, this event loop has waited for a synchronous read. */
   readonly waits: { readonly count: number; readonly totalMs: number }
+  /** How many of the ended loads have waited for the disk. */
+  readonly uncachedLoads: number
   /** Set if even data that was just written is slow to read, as under an injected fault. */
   readonly isUncached?: boolean
   /**

@@ -117,8 +117,8 @@ export class SafeWorker extends Worker {
   }
 
   /** Reaches the listeners of `onParentMessage`. */
-  send(message: unknown): void {
-    this.postMessage(ownMessage(message))
+  send(message: unknown, transfer?: ArrayBuffer[]): void {
+    this.postMessage(ownMessage(message), transfer)
   }
 
   override async terminate(): Promise<number> {

@@ -23,6 +23,7 @@ export class SlowReads {
   of({ reads }: StorageEngine): () => DiskReads | undefined {
     const slow: DiskReads = {
       waits: reads?.waits ?? { count: 0, totalMs: 0 },
+      uncachedLoads: 0,
       isUncached: true,
       load: async (name, parts) => {
         // Without bytes, the broker reads them synchronously afterwards.

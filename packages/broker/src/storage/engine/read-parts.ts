@@ -15,9 +15,12 @@ interface Span {
   readonly parts: { readonly position: number; readonly target: Uint8Array }[]
 }
 
-/** Returns undefined if a part is missing. It still reads the others, into the page cache. */
-export function readParts(file: ReadableFile, parts: readonly ValuePart[]): Uint8Array | undefined {
-  const bytes = uninitialized(parts.reduce((sum, { length }) => sum + length, 0))
+/** Fills and returns `bytes`. If a part is missing, it only brings the others into the cache. */
+export function readParts(
+  file: ReadableFile,
+  parts: readonly ValuePart[],
+  bytes: Uint8Array,
+): Uint8Array | undefined {
   const spans: Span[] = []
   let reader = new TreeReader(file, {})
   let [at, isWhole] = [0, true]

@@ -31,7 +31,7 @@ function lowerPriority(): void {
 }
 
 lowerPriority()
-onParentMessage(({ path, parts }: ReadTask) => {
+onParentMessage(({ path, parts, target }: ReadTask) => {
   const before = { ...readWaits }
   let bytes: Uint8Array | undefined
   try {
@@ -40,13 +40,15 @@ onParentMessage(({ path, parts }: ReadTask) => {
     bytes = readParts(
       file,
       parts.map(([key, from, length]) => ({ key: Buffer.from(key, 'latin1'), from, length })),
+      target,
     )
   } catch {
     // The event loop repeats the read, and knows whether the file should have these parts.
     bytes = undefined
   }
   const [count, ms] = [readWaits.count - before.count, readWaits.totalMs - before.totalMs]
-  const result: ReadReply = { bytes, isSlow: 2 * count >= parts.length && ms >= count * slowReadMs }
-  postToParent({ result }, bytes && [bytes.buffer as ArrayBuffer])
+  const isSlow = 2 * count >= parts.length && ms >= count * slowReadMs
+  const result: ReadReply = { bytes, hasWaited: count > 0, isSlow }
+  postToParent({ result, target }, [target.buffer as ArrayBuffer])
 })
 postToParent(null)

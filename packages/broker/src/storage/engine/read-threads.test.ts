@@ -17,6 +17,8 @@ test('a thread reads parts of values, and nothing if one is missing', async () =
 
   const expected = Buffer.concat(parts.map(({ value }) => value.subarray(7, -2)))
   expect(expected.equals((await load('segment', parts))!)).toBe(true)
+  const empty = [{ key: sequenceKey(0), from: 0, length: 0 }]
+  for (let i = 0; i < 2; i++) expect(await load('segment', empty)).toHaveLength(0)
   for (const [i, length] of [
     [200, 1],
     [0, 30_000],

@@ -61,7 +61,7 @@ export class BatchLoader {
     this.#maxLoadBytes = Math.floor(readCacheBytes / 3)
     this.#queue = new LoadQueue(engine, clock, maxRunning)
     this.blocks = new LoadedBlocks(readCacheBytes - maxRunning * this.#blockBytes)
-    this.#reader = new BlockReader(options, this.blocks, this.#queue)
+    this.#reader = new BlockReader(options, this.blocks, this.#queue, readCacheBytes)
     this.allowance = new TurnAllowance(engine, clock)
   }
 
@@ -211,7 +211,7 @@ export class BatchLoader {
     cursor: Cursor,
     mode: LoadMode,
   ): Next {
-    const isRecent = this.#reader.isRecent(index.sequence(first))
+    const isRecent = this.#reader.isRecent(index.segmentId(first), index.sequence(first))
     if (!this.#mayStart(isRecent, mode)) return 'refused'
     const wantedBytes = request.maxBytes - (isRecent || !loadsAhead(mode) ? cursor.bytes : 0)
     // Smaller blocks let the partitions of a large fetch fit in memory together.

@@ -1,5 +1,6 @@
 // Reads the bytes of blocks. Recent ones are copied from the page cache on the event loop, a slice
-// in each turn, so that the tail needs no thread. All others are read in threads.
+// in each turn, so that the tail needs no thread. All others are read in threads, until those find
+// them in the page cache too: a thread doubles the CPU time of such a read.
 
 import { type Clock, type StorageEngine, StorageError, type Timer } from '@klamm/base/env'
 import { uninitialized } from '../uninitialized.ts'
@@ -35,14 +36,26 @@ export class BlockReader {
   #sliceBytes = 0
   /** The store's end when a recent batch was last missing from the page cache. */
   #missSequence = 0
+  /** What threads have loaded since a load or a copy last waited for the disk. */
+  #cachedBytes = 0
+  /** Above this value of `#cachedBytes`, old blocks count as recent. */
+  readonly #minCachedBytes: number
+  /** Whether an old block has been asked for since the last expiry. */
+  #hasOldReader = false
   #turn: Timer | undefined
   #expiry: Timer | undefined
   #isClosed = false
 
-  constructor(options: BlockReaderOptions, blocks: LoadedBlocks, queue: LoadQueue) {
+  constructor(
+    options: BlockReaderOptions,
+    blocks: LoadedBlocks,
+    queue: LoadQueue,
+    minCachedBytes: number,
+  ) {
     this.#options = options
     this.#blocks = blocks
     this.#queue = queue
+    this.#minCachedBytes = minCachedBytes
   }
 
   get isClosed(): boolean {
@@ -54,16 +67,24 @@ export class BlockReader {
     return isRecent ? this.#slices.size : this.#queue.size
   }
 
-  /** Whether a value is in the two newest segments, and was written after the last miss there. */
-  isRecent(sequence: number): boolean {
+  /** Whether a new block that begins with this value is read on the event loop. */
+  isRecent(segmentId: number, sequence: number): boolean {
     const { engine, segments } = this.#options
-    if (engine.reads?.isUncached === true) return false
-    return sequence >= Math.max(this.#missSequence, segments.recentSequence)
+    if (!this.#seemsCached(sequence)) return false
+    if (this.#isInTail(sequence)) return true
+    // A replay asks for more than fits in memory. With `fsync`, opening a segment flushes it.
+    return this.#blocks.hasRoom && (segments.isOpen(segmentId) || engine.durability !== 'fsync')
+  }
+
+  #seemsCached(sequence: number): boolean {
+    if (this.#options.engine.reads?.isUncached === true) return false
+    return this.#cachedBytes > this.#minCachedBytes || this.#isInTail(sequence)
   }
 
   /** A recent block may be loaded when this returns. */
   start(block: Block): void {
     this.#blocks.add(block)
+    this.#hasOldReader ||= block.runs.some(({ sequence }) => !this.#isInTail(sequence))
     this.#expiry ??= this.#options.clock?.setTimer(expiryMs, this.#expire)
     if (!block.isRecent) this.#readInThread(block)
     else if (this.#sliceBytes < slice.bytes) this.#readRecent(block)
@@ -114,12 +135,21 @@ export class BlockReader {
 
   readonly #expire = (): void => {
     this.#blocks.expire()
-    const { clock } = this.#options
-    this.#expiry = this.#blocks.isEmpty ? undefined : clock?.setTimer(expiryMs, this.#expire)
+    // What one replay has found says nothing about the next.
+    if (!this.#hasOldReader) this.#cachedBytes = 0
+    const isIdle = this.#blocks.isEmpty && !this.#hasOldReader
+    this.#hasOldReader = false
+    this.#expiry = isIdle ? undefined : this.#options.clock?.setTimer(expiryMs, this.#expire)
+  }
+
+  /** Whether a value is in the two newest segments, and was written after the last miss there. */
+  #isInTail(sequence: number): boolean {
+    return sequence >= Math.max(this.#missSequence, this.#options.segments.recentSequence)
   }
 
   #readRecent(block: Block): void {
     this.#sliceBytes += block.sizeBytes + block.runs.length * slice.bytesPerRead
+    if (!this.#options.segments.isOpen(block.segmentId)) this.#sliceBytes += slice.bytes
     this.leave(block)
     const bytes = this.#isWanted(block) ? this.#copy(block) : undefined
     if (bytes === 'uncached') this.#readInThread(block)
@@ -134,10 +164,12 @@ export class BlockReader {
     let at = 0
     try {
       for (const { sequence, from, length } of runs) {
-        if (!this.isRecent(sequence)) return 'uncached'
+        if (!this.#seemsCached(sequence)) return 'uncached'
         segments.copy(segmentId, sequence, from, bytes.subarray(at, at + length), 'a log')
-        if (engine.reads?.waits.count !== waitCount) this.#missSequence = endSequence()
         at += length
+        if (engine.reads?.waits.count === waitCount) continue
+        this.#cachedBytes = 0
+        if (this.#isInTail(sequence)) this.#missSequence = endSequence()
       }
       return bytes
     } catch (error) {
@@ -148,6 +180,8 @@ export class BlockReader {
 
   #readInThread(block: Block): void {
     block.isRecent = false
+    const { reads } = this.#options.engine
+    const uncachedLoads = reads?.uncachedLoads
     this.#queue.add({
       name: segmentName(block.segmentId),
       parts: () =>
@@ -155,6 +189,8 @@ export class BlockReader {
           return { key: sequenceKey(sequence), from, length }
         }),
       done: bytes => {
+        const wasCached = !reads?.isUncached && reads?.uncachedLoads === uncachedLoads
+        this.#cachedBytes = wasCached ? this.#cachedBytes + (bytes?.length ?? 0) : 0
         const { waiting = [] } = block
         this.#finish(block, bytes)
         this.wake(waiting)

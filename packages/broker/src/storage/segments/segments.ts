@@ -122,6 +122,10 @@ export class Segments {
     return environment
   }
 
+  isOpen(id: number): boolean {
+    return this.#open.has(id)
+  }
+
   add(id: number, firstSequence: number): Segment {
     const live = { liveCount: 0, liveBytes: 0, releasedBy: 0 }
     const segment = { id, firstSequence, bytes: 0, ...live }
