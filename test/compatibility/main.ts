@@ -17,6 +17,7 @@ import { writeBackup, writeRecovered } from './backup-contents.ts'
 import { clusterSpec, contentsOf, fill, provisionSpec, users } from './contents.ts'
 import { coordinatorConfig, coordinatorContents, fillCoordinators } from './coordinator-contents.ts'
 import { currentSurface } from './current-surface.ts'
+import { writeLimited } from './limited-contents.ts'
 import { fillMsk, mskContents, withMsk } from './msk-contents.ts'
 import { outboxStatements } from './outbox-contents.ts'
 import { fillQueues, queueContents } from './queue-contents.ts'
@@ -51,7 +52,9 @@ try {
     workflows: runUntilKilled('workflow-contents.ts', join(scratch, 'workflows')),
     definitions: runUntilKilled('definition-contents.ts', join(scratch, 'workspace')),
     deploys: runUntilKilled('deploy-contents.ts', join(scratch, 'deployed')),
-    builds: runUntilKilled('build-contents.ts', join(scratch, 'builds')),
+    builds: writeBuilds(),
+    leased: runUntilKilled('lineage-contents.ts', join(scratch, 'leased')),
+    limited: await writeLimited(join(scratch, 'limited')),
     benchmark: writeBaseline(),
     backup: await writeBackup(join(scratch, 'backup')),
     outbox: await outboxStatements(),
@@ -109,6 +112,16 @@ function runUntilKilled(program: string, directory: string): unknown {
   const { stdout, signal } = spawnSync(process.execPath, args, { stdio: ['ignore', 'pipe', 2] })
   assert.equal(signal, 'SIGKILL')
   return JSON.parse(`${stdout}`)
+}
+
+function writeBuilds(): unknown {
+  const directory = join(scratch, 'builds')
+  const contents = runUntilKilled('build-contents.ts', directory)
+  // No API shows when a hold ends.
+  const files = globSync(join(directory, 'data', 'segment-*/{journal-*,*.mdb}'))
+  const hasRetry = files.some(path => readFileSync(path).includes('"holdRetry":['))
+  assert.ok(hasRetry, 'the held job must have a time for its retry')
+  return contents
 }
 
 /** Returns the arguments of `klamm` that run the same load. */

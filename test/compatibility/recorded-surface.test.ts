@@ -13,6 +13,7 @@ test.each([
   ['0.5.0', 'cc8a37a3087e2329'],
   ['0.6.0', '7a714f2cf9770027'],
   ['0.7.0', '6b85b206ac84410d'],
+  ['0.8.0', 'b8dea363836b701b'],
 ])('the changes up to %s add up to its whole surface', (release, expected) => {
   const surface = recordedSurface(release)
   expect(hash('sha256', surfaceText(surface)).slice(0, 16)).toBe(expected)

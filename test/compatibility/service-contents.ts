@@ -4,7 +4,7 @@
 
 import { writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ServiceBroker, startBroker } from '@klamm/cluster'
+import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
 import { eventually } from '../integration/eventually.ts'
 import { freePorts } from '../integration/free-ports.ts'
 import { bullMqContents, fillBullMq } from './bullmq-contents.ts'
@@ -19,7 +19,10 @@ export interface Service extends AsyncDisposable {
 }
 
 /** The instances get other addresses at every start. */
-export async function startService(directory: string): Promise<Service> {
+export async function startService(
+  directory: string,
+  options: BrokerOptions = {},
+): Promise<Service> {
   const firstPort = await freePorts(instanceNames.length)
   const addresses = instanceNames.map((_, i) => `127.0.0.1:${firstPort + i}`)
   const starts = instanceNames.map((name, i) =>
@@ -28,6 +31,7 @@ export async function startService(directory: string): Promise<Service> {
       ...{ mode: 'inline', logLevel: 'error', schemaRegistry: { port: 0 } },
       peers: { secret: 'the secret of the recorded service', listen: addresses[i] },
       config: { 'log.retention.ms': -1, 'offsets.topic.num.partitions': 2 },
+      ...options,
     }),
   )
   const brokers = (await Promise.all(starts)) as [ServiceBroker, ...ServiceBroker[]]
