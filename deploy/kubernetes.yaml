@@ -52,7 +52,7 @@ spec:
             matchLabels: { app: klamm }
       containers:
         - name: broker
-          image: your-registry/klamm:0.8.0
+          image: your-registry/klamm:0.9.0
           command: [klamm, broker]
           env:
             - name: POD_NAME
