@@ -13,6 +13,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
   bench: {
     micro: ['bench/src/micro.ts', 'checksums, codecs, Raft and the store against their baselines'],
     cluster: ['bench/src/against/main.ts', 'brokers against Kafka, NATS, Redis or a checkout'],
+    ways: ['bench/src/ways/main.ts', 'brokers in threads, in processes and inline, on each Node'],
     'small-writes': ['bench/src/small-writes/main.ts', 'small writes against the last release'],
     queue: ['bench/src/queues/main.ts', 'the job queue against BullMQ and pg-boss'],
     publish: [

@@ -1,7 +1,9 @@
 // Reads a topic from its beginning, again and again, with the consumer's default configs.
-// Arguments: bootstrap servers, topic. Prints the number of records read so far ten times a second.
+// Arguments: bootstrap servers, topic, and further configs as NAME=VALUE.
+// Prints the number of records read so far ten times a second.
 
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -11,7 +13,11 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 public class ConsumeLoad {
   public static void main(String[] args) {
     Map<String, Object> config =
-        Map.of("bootstrap.servers", args[0], "auto.offset.reset", "earliest");
+        new HashMap<>(Map.of("bootstrap.servers", args[0], "auto.offset.reset", "earliest"));
+    for (int i = 2; i < args.length; i++) {
+      String[] pair = args[i].split("=", 2);
+      config.put(pair[0], pair[1]);
+    }
     var bytes = new ByteArrayDeserializer();
     var consumer = new KafkaConsumer<>(config, bytes, bytes);
     List<TopicPartition> partitions =

@@ -7,13 +7,20 @@ const ticksPerSecond = 100
 
 /** User and system time so far, including that of children that have ended. */
 export function cpuSecondsOf(pids: readonly number[]): number {
-  const ticks = sumOver(pids, pid => {
-    const stat = procFile(`${pid}/stat`)
-    // The process name, in parentheses, may contain spaces.
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-    return fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0)
-  })
-  return ticks / ticksPerSecond
+  return sumOver(pids, pid => ticksOf(`${pid}`, 4)) / ticksPerSecond
+}
+
+/** User and system time so far of threads, each given as `PID/task/TID`. */
+export function threadCpuSecondsOf(threads: readonly string[]): number {
+  return threads.reduce((sum, thread) => sum + ticksOf(thread, 2), 0) / ticksPerSecond
+}
+
+/** Sums the first of these: user time, system time, and the same of children that have ended. */
+function ticksOf(task: string, fieldCount: 2 | 4): number {
+  const stat = procFile(`${task}/stat`)
+  // The process name, in parentheses, may contain spaces.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
+  return fields.slice(11, 11 + fieldCount).reduce((sum, field) => sum + Number(field), 0)
 }
 
 /** Resident memory that is not a file's pages. A page that processes share is counted once. */

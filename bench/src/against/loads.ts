@@ -35,7 +35,7 @@ const retention = {
 }
 
 /** Kafka's ProducerPerformance, or the tool of a system that has another protocol. */
-export function javaProducer(settings: ProduceSettings): Load {
+export function javaProducer(settings: ProduceSettings, batchBytes = 131_072): Load {
   const { recordBytes, acks } = settings
   return {
     recordBytes,
@@ -48,9 +48,10 @@ export function javaProducer(settings: ProduceSettings): Load {
       const args = toolArguments('org.apache.kafka.tools.ProducerPerformance', [
         ...['--bootstrap-server', cluster.bootstrapServers.join(','), '--topic', topic],
         ...['--payload-file', payloads, '--num-records', '1000000000', '--throughput', '-1'],
-        // Kafka's producer is fastest with these settings.
-        ...['--command-property', `acks=${acks}`, 'batch.size=131072', 'linger.ms=5'],
+        // Kafka's producer is fastest with these settings, and batches of 128 KiB.
+        ...['--command-property', `acks=${acks}`, `batch.size=${batchBytes}`, 'linger.ms=5'],
         'buffer.memory=67108864',
+        ...tlsConfigs(cluster, 'java'),
       ])
       const { child, check } = startProgram('java', args, cluster, stack)
       child.stdout.resume()
@@ -90,7 +91,7 @@ export function jsonProducer(client: 'java' | 'librdkafka', codec: string): Load
         `bootstrap.servers=${cluster.bootstrapServers.join(',')}`,
         `compression.type=${codec}`,
         ...['acks=all', 'enable.idempotence=true', 'batch.size=65536', 'linger.ms=5'],
-        ...(cluster.shape.hasTls ? clientTlsConfigs(cluster.directory, client) : []),
+        ...tlsConfigs(cluster, client),
       ]
       const program = fileURLToPath(new URL('../../peers/KeyedLoad.java', import.meta.url))
       // `cat` fails when kcat has exited.
@@ -113,7 +114,8 @@ export function javaConsumer(recordBytes: number): Load {
     recordBytes,
     async start(cluster, stack) {
       const program = fileURLToPath(new URL('../../peers/ConsumeLoad.java', import.meta.url))
-      const args = toolArguments(program, [cluster.bootstrapServers.join(','), topic])
+      const servers = cluster.bootstrapServers.join(',')
+      const args = toolArguments(program, [servers, topic, ...tlsConfigs(cluster, 'java')])
       const { child, check } = startProgram('java', args, cluster, stack)
       let progress = { records: 0, ms: performance.now() }
       createInterface(child.stdout).on('line', line => {
@@ -125,6 +127,10 @@ export function javaConsumer(recordBytes: number): Load {
       }
     },
   }
+}
+
+function tlsConfigs({ shape, directory }: RunningCluster, client: 'java' | 'librdkafka'): string[] {
+  return shape.hasTls ? clientTlsConfigs(directory, client) : []
 }
 
 /** Creates the topic. Progress is the growth of its high watermarks, whatever a client reports. */

@@ -14,7 +14,7 @@ import {
 import type { RunningCluster } from './systems/running.ts'
 
 /** The measured interval of a load with a fixed time. */
-const fixedSteps = 3
+export const fixedSteps = 3
 
 export class Session {
   readonly cluster: RunningCluster
@@ -50,6 +50,11 @@ export class Session {
   async fixed(load: Load, settleSteps: number): Promise<Sample[]> {
     const samples = await this.#sample(load, all => all.length > settleSteps + fixedSteps)
     return samples.slice(settleSteps)
+  }
+
+  /** Runs the load until it has reached `records`, and measures nothing. */
+  async store(load: Load, records: number): Promise<void> {
+    await this.#sample(load, all => (all.at(-1)?.records ?? 0) >= records)
   }
 
   /** The first sample is taken when the load has begun. */

@@ -1,7 +1,7 @@
 // Runs Klamm as on several hosts: one `klamm broker` process per broker, from the built package.
 
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -16,8 +16,8 @@ import { brokerTlsConfigs, tlsFilesIn } from './tls.ts'
 
 export const klamm = klammIn(fileURLToPath(new URL('../../../..', import.meta.url)), 'klamm')
 
-/** The Klamm of a checkout whose dependencies are installed. */
-export function klammIn(checkout: string, name: string): System {
+/** The Klamm of a checkout whose dependencies are installed. An unchanging one is built once. */
+export function klammIn(checkout: string, name: string, { isUnchanging = false } = {}): System {
   let command = ''
   return {
     name,
@@ -27,10 +27,15 @@ export function klammIn(checkout: string, name: string): System {
       // brokers.
       const options = { cwd: checkout, encoding: 'utf8' } as const
       const directory = installationOf(name)
+      const origin = join(directory, 'built-from')
+      const isBuilt =
+        isUnchanging && existsSync(origin) && readFileSync(origin, 'utf8') === checkout
+      rmSync(origin, { force: true })
       command =
-        process.env.KLAMM_BENCH_INSTALLED === directory
+        isBuilt || process.env.KLAMM_BENCH_INSTALLED === directory
           ? join(directory, 'node_modules/klamm/klamm.js')
           : execFileSync(process.execPath, [release, directory], options).trim()
+      if (isUnchanging) writeFileSync(origin, checkout)
       return `Klamm ${commitOf(resolve(checkout)) || 'of an unknown commit'} (built package)`
     },
     plan: (shape, directory, firstPort) => plan(command, shape, directory, firstPort),
@@ -59,12 +64,22 @@ function commitOf(cwd: string): string | undefined {
   return git('status', '--porcelain', ...measured) ? `${commit}-dirty` : commit
 }
 
+export function brokerConfigs({ brokers, hasTls }: Shape, directory: string): object {
+  return {
+    'min.insync.replicas': brokers === 1 ? 1 : 2,
+    'group.initial.rebalance.delay.ms': 0,
+    ...retentionCheck,
+    ...(hasTls && brokerTlsConfigs(directory)),
+  }
+}
+
 async function plan(
   command: string,
-  { brokers, durability, hasTls }: Shape,
+  shape: Shape,
   directory: string,
   firstPort: number,
 ): Promise<ClusterPlan> {
+  const { brokers, durability, hasTls } = shape
   const ids = Array.from({ length: brokers }, (_, i) => i + 1)
   const address = (id: number, which: number): string =>
     `127.0.0.1:${firstPort + portsPerBroker * (id - 1) + which}`
@@ -82,12 +97,7 @@ async function plan(
       voters: Object.fromEntries(ids.map(voter => [voter, address(voter, 1)])),
       durability,
       logLevel: 'warn',
-      config: {
-        'min.insync.replicas': brokers === 1 ? 1 : 2,
-        'group.initial.rebalance.delay.ms': 0,
-        ...retentionCheck,
-        ...(hasTls && brokerTlsConfigs(directory)),
-      },
+      config: brokerConfigs(shape, directory),
     }
     // JSON is valid YAML.
     await writeFile(file, JSON.stringify(settings))

@@ -1,19 +1,28 @@
-// The last release, which the benchmarks can compare the checkout with.
+// The releases, which the benchmarks can compare the checkout with.
 
 import { checkOut, releaseCommits } from '../../../../scripts/checkout.ts'
 import { klammIn } from './klamm.ts'
 import type { System } from './system.ts'
 
-let released: System
+const byVersion = new Intl.Collator('en', { numeric: true })
 
-export const lastRelease: System = {
-  name: 'release',
-  install() {
-    const byVersion = new Intl.Collator('en', { numeric: true })
-    const [, commit = ''] =
-      [...releaseCommits()].sort(([a], [b]) => byVersion.compare(b, a))[0] ?? []
-    released = klammIn(checkOut(commit), 'release')
-    return released.install()
-  },
-  plan: (...given) => released.plan(...given),
+export const lastRelease: System = released('release', () =>
+  [...releaseCommits().keys()].sort(byVersion.compare).at(-1),
+)
+
+export function releaseOf(version: string): System {
+  return released(version, () => version)
+}
+
+function released(name: string, versionOf: () => string | undefined): System {
+  let system: System
+  return {
+    name,
+    install() {
+      const checkout = checkOut(releaseCommits().get(versionOf() ?? '') ?? '')
+      system = klammIn(checkout, name, { isUnchanging: true })
+      return system.install()
+    },
+    plan: (...given) => system.plan(...given),
+  }
 }

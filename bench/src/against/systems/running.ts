@@ -40,9 +40,9 @@ export class RunningCluster implements AsyncDisposable {
     this.tool = tool
     this.directory = directory
     this.#commands = commands
-    this.#processes = commands.map(({ file, args, user }, i) => {
+    this.#processes = commands.map(({ file, args, env, user }, i) => {
       const log = openSync(join(directory, `broker-${i + 1}.log`), 'a')
-      return spawn(file, args, { stdio: ['ignore', log, log], cwd: directory, ...user })
+      return spawn(file, args, { stdio: ['ignore', log, log], cwd: directory, env, ...user })
     })
     process.once('exit', this.#onExit)
   }

@@ -1,4 +1,4 @@
-// The interface of a system under test, which runs one process per broker on this machine.
+// The interface of a system under test, whose brokers run on this machine.
 
 export interface Shape {
   readonly brokers: 1 | 3
@@ -23,7 +23,7 @@ export interface System {
 export interface ClusterPlan {
   /** HOST:PORT of each broker. */
   readonly bootstrapServers: readonly string[]
-  /** The process of each broker, in the order of `bootstrapServers`. */
+  /** The process of each broker, in the order of `bootstrapServers`, or one that runs them all. */
   readonly commands: readonly Command[]
 }
 
@@ -46,6 +46,8 @@ export interface ProduceSettings {
 export interface Command {
   readonly file: string
   readonly args: readonly string[]
+  /** Default: the environment of this process. */
+  readonly env?: NodeJS.ProcessEnv
   /** Default: the user of this process. */
   readonly user?: { readonly uid: number; readonly gid: number } | undefined
   /** The signal that ends it after the run. Default: SIGKILL. */
