@@ -92,6 +92,7 @@ const slowSimulations: Readonly<Record<string, readonly string[]>> = {
  * and the job store stay in the short tier.
  */
 export const slow: readonly string[] = [
+  'bench/src/cold-reads/volume',
   'packages/base/src/node/compiled-code',
   'packages/broker/src/coordinator/testing/simulation/simulation',
   'packages/broker/src/metadata/autopilot/autopilot',

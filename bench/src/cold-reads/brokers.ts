@@ -1,4 +1,5 @@
-// Three broker processes on the model of a volume, which can be killed and started again.
+// Three brokers on the model of a volume. Those with a process of their own can be killed and
+// started again.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -30,14 +31,14 @@ export class Brokers implements AsyncDisposable {
   }
 
   /** Resolves before the brokers serve requests. */
-  static async start(system: System, settings: Settings): Promise<Brokers> {
-    const site = await Site.open(`${system.name}-topics`, settings)
+  static async start(system: System, settings: Settings, data = 'topics'): Promise<Brokers> {
+    const site = await Site.open(`${system.name}-${data}`, settings)
     const plan = await system.plan({ brokers: 3, durability: 'os' }, site.directory, site.firstPort)
     const brokers = new Brokers(site, plan, settings)
     process.prependOnceListener('exit', () => {
       for (const child of brokers.#processes.values()) child.kill('SIGKILL')
     })
-    for (const id of brokerIds) brokers.launch(id)
+    for (const id of brokerIds.slice(0, plan.commands.length)) brokers.launch(id)
     return brokers
   }
 

@@ -7,23 +7,23 @@ import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { kafka } from '../against/systems/kafka.ts'
-import { klamm } from '../against/systems/klamm.ts'
-import { lastRelease } from '../against/systems/last-release.ts'
 import type { System } from '../against/systems/system.ts'
+import { type Choice, choicesOf, systemOf } from '../against/systems/ways.ts'
 import { type Line, saveComparison } from '../comparison.ts'
 import { commandOf, thisMachine } from '../report.ts'
 import { Brokers } from './brokers.ts'
+import { fillPartitions, partitionsTurn } from './partitions.ts'
 import { recovers } from './recovery.ts'
 import { Service, serviceWorks } from './service.ts'
 import type { Settings } from './site.ts'
-import { fillTopics, replayTurn, storedTopics, warmUp } from './topics.ts'
+import { fillTopics, replayTurn, storedTopics, topicWorks, warmUp } from './topics.ts'
 import { linesOf, type Row, type Turn, tableOf, turnText } from './turn.ts'
 import { type Source, sources, Volume } from './volume.ts'
 
 const { values } = parseArgs({
   options: {
     systems: { type: 'string', default: 'klamm,kafka' },
-    rows: { type: 'string', default: [...storedTopics, ...serviceWorks].join() },
+    rows: { type: 'string', default: [...topicWorks, 'partitions', ...serviceWorks].join() },
     from: { type: 'string', default: sources.join() },
     rounds: { type: 'string', default: '3' },
     scale: { type: 'string', default: '1' },
@@ -35,11 +35,14 @@ const { values } = parseArgs({
     'node-flag': { type: 'string', multiple: true, default: [] },
   },
 })
-const known = { klamm, kafka, release: lastRelease }
-const systems = listOf('systems', ['klamm', 'kafka', 'release']).map(name => known[name])
-const klamms = systems.filter(system => system !== kafka)
-const works = listOf('rows', [...storedTopics, ...serviceWorks, 'recovery'])
-const topics = storedTopics.filter(work => works.includes(work))
+const names = values.systems.split(',')
+const choices = chosenKlamms()
+const others = names.includes(kafka.name) ? [kafka] : []
+const systems = [...choices.map(systemOf), ...others]
+const builds = [...new Set(choices.map(({ build }) => build))]
+const works = listOf('rows', [...topicWorks, 'partitions', ...serviceWorks, 'recovery'])
+const topics = topicWorks.filter(work => works.includes(work))
+const hasReplays = topics.length > 0 || works.includes('partitions')
 const ofService = serviceWorks.filter(work => works.includes(work))
 const from = listOf('from', sources)
 /** The service has no rows for the plain disk, unless nothing else is asked for. */
@@ -47,7 +50,7 @@ const serviceFrom = from.length === 1 ? from : from.filter(source => source !== 
 const [rounds, waitSeconds] = [numberOf('rounds', 1, 100), numberOf('wait', 0, 3_600)]
 const warmUpMs = 1_000 * numberOf('warm-up', 0, 3_600)
 const sizes = { scale: numberOf('scale', 0.02, 100), fillSpeed: numberOf('fill-speed', 0.1, 20) }
-if (klamms.length === 0 && topics.length === 0) fail('Kafka has only the rows large and small')
+if (builds.length === 0 && !hasReplays) fail(`Kafka has only the rows ${topicWorks},partitions`)
 
 const temporary = mkdtempSync(join(tmpdir(), 'klamm-bench-cold-reads-'))
 process.once('exit', () => rmSync(temporary, { recursive: true, force: true, maxRetries: 3 }))
@@ -62,24 +65,38 @@ const settings: Settings = {
 
 console.log(`\`${commandOf('cold-reads', values.data)}\` on ${thisMachine()}\n`)
 const versions: string[] = []
-for (const system of topics.length > 0 ? systems : klamms) versions.push(await system.install())
+for (const system of hasReplays ? [...builds, ...others] : builds)
+  versions.push(await system.install())
 console.log(`${versions.join(', ')}\n`)
 
 const lines: Line[] = []
+const base = { system: systems.at(-1)?.name ?? '' }
 if (topics.length > 0) {
   const rows = await measure(systems, topics, from, async (system, stack) => {
     const brokers = stack.use(await Brokers.start(system, settings))
     await fillTopics(brokers)
     return {
-      warmUp: () => warmUp(brokers, warmUpMs),
+      warmUp: () => warmUp(brokers, storedTopics, warmUpMs),
       turn: (...row) => replayTurn(brokers, ...row),
     }
   })
   lines.push(...linesOf(rows))
-  console.log(tableOf(rows, { system: systems.includes(kafka) ? 'kafka' : 'release' }))
+  console.log(tableOf(rows, base))
 }
-if (ofService.length > 0 && klamms.length > 0) {
-  const rows = await measure(klamms, ofService, serviceFrom, async (system, stack) => {
+if (works.includes('partitions')) {
+  const rows = await measure(systems, ['partitions'], from, async (system, stack) => {
+    const brokers = stack.use(await Brokers.start(system, settings, 'partitions'))
+    await fillPartitions(brokers)
+    return {
+      warmUp: () => warmUp(brokers, ['partitions'], warmUpMs),
+      turn: (_work, source) => partitionsTurn(brokers, source),
+    }
+  })
+  lines.push(...linesOf(rows))
+  console.log(tableOf(rows, base))
+}
+if (ofService.length > 0 && builds.length > 0) {
+  const rows = await measure(builds, ofService, serviceFrom, async (system, stack) => {
     const service = stack.use(await Service.of(system, settings))
     await service.fill()
     return service
@@ -88,7 +105,7 @@ if (ofService.length > 0 && klamms.length > 0) {
   console.log(tableOf(rows, { source: 'cached' }))
 }
 if (values.out !== undefined) saveComparison(values.out, { versions, lines })
-for (const system of works.includes('recovery') ? klamms : []) {
+for (const system of works.includes('recovery') ? builds : []) {
   await using brokers = await Brokers.start(system, settings)
   await fillTopics(brokers)
   await sleep(1_000 * waitSeconds)
@@ -127,10 +144,15 @@ async function measure<Work extends string>(
   return chosen.flatMap(work => groups.flat().filter(row => row.work === work))
 }
 
-function listOf<const Name extends string>(
-  flag: 'systems' | 'rows' | 'from',
-  names: readonly Name[],
-): Name[] {
+function chosenKlamms(): Choice[] {
+  try {
+    return choicesOf(names.filter(name => name !== kafka.name))
+  } catch (error) {
+    return fail((error as Error).message)
+  }
+}
+
+function listOf<const Name extends string>(flag: 'rows' | 'from', names: readonly Name[]): Name[] {
   const given = values[flag].split(',')
   const unknown = given.find(name => !names.includes(name as Name))
   if (unknown !== undefined) fail(`--${flag} takes some of ${names.join()}; got '${unknown}'`)

@@ -88,7 +88,7 @@ function replayInLoop(brokers: Brokers): AsyncDisposable {
   const stop = new AbortController()
   const loop = async (): Promise<never> => {
     for (;;) {
-      await Promise.all(storedTopics.map(topic => replay(brokers, topic, stop.signal)))
+      await Promise.all(storedTopics.map(topic => replay(brokers, topic, { stop: stop.signal })))
       await evict(brokers.site.directory)
     }
   }

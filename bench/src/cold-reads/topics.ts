@@ -1,7 +1,7 @@
 // Fills a topic of large batches and one of small batches at the same time, and replays them with
 // kcat while a third topic is written.
 
-import { execFile } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { Producer } from '@klamm/client'
@@ -12,6 +12,10 @@ import type { Source } from './volume.ts'
 
 export const storedTopics = ['large', 'small'] as const
 export type StoredTopic = (typeof storedTopics)[number]
+
+/** `four` and `busy` read `large`: with four readers at once, and beside two busy cores. */
+export const topicWorks = [...storedTopics, 'four', 'busy'] as const
+export type TopicWork = (typeof topicWorks)[number]
 
 const partitionCounts = { large: 12, small: 12, live: 3 }
 const fillMs = 60_000
@@ -31,18 +35,24 @@ async function run(file: string, args: readonly string[], stop = exited.signal):
   return (await promisify(execFile)(file, args, options)).stdout
 }
 
-/** Waits for the brokers, and fills the topics unless an earlier run has. */
-export async function fillTopics(brokers: Brokers): Promise<void> {
-  const topics = Object.entries(partitionCounts).map(([topic, numPartitions]) => ({
-    topic,
-    numPartitions,
-    replicationFactor: brokerIds.length,
-  }))
+/** Waits for the brokers, and creates `live` and these topics, each with its partition count. */
+export async function createTopics(
+  brokers: Brokers,
+  counts: Readonly<Record<string, number>>,
+): Promise<void> {
+  const all = Object.entries({ ...counts, live: partitionCounts.live })
+  const replicationFactor = brokerIds.length
+  const topics = all.map(([topic, numPartitions]) => ({ topic, numPartitions, replicationFactor }))
   await brokers.until('the topics', async () => {
     await brokers.admin.createTopics({ topics, ifNotExists: true })
     return true
   })
   await balance(brokers)
+}
+
+/** Fills the topics unless an earlier run has. */
+export async function fillTopics(brokers: Brokers): Promise<void> {
+  await createTopics(brokers, partitionCounts)
   const { scale, fillSpeed } = brokers.settings
   const duration = `${Math.ceil((fillMs * scale) / fillSpeed)}ms`
   const fill = (topic: StoredTopic): Promise<string> => {
@@ -57,7 +67,7 @@ export async function fillTopics(brokers: Brokers): Promise<void> {
 }
 
 export async function partitionsOf({ admin }: Brokers) {
-  const topics = await admin.describeTopics(Object.keys(partitionCounts))
+  const topics = await admin.describeTopics(await admin.listTopics())
   return topics.flatMap(({ topic, partitions }) => partitions.map(each => ({ ...each, topic })))
 }
 
@@ -79,11 +89,11 @@ export function sendLive(producer: Producer, n: number, value = 'x'): Promise<un
   })
 }
 
-/** Resolves with the number of records. */
+/** Resolves with the number of records. `last` limits them to that many of each partition. */
 export async function replay(
   { bootstrap }: Brokers,
-  topic: StoredTopic,
-  stop?: AbortSignal,
+  topic: string,
+  { stop, last }: { readonly stop?: AbortSignal; readonly last?: number } = {},
 ): Promise<number> {
   // With its default queue, librdkafka pauses for a second whenever it is ahead of the output.
   const configs = [
@@ -91,42 +101,82 @@ export async function replay(
     'queued.max.messages.kbytes=1000000',
     'queued.min.messages=2000000',
   ]
-  const args = ['-b', bootstrap, '-C', '-t', topic, '-o', 'beginning', '-e', '-q', '-f', '.']
+  const from = last === undefined ? 'beginning' : `-${last}`
+  const args = ['-b', bootstrap, '-C', '-t', topic, '-o', from, '-e', '-q', '-f', '.']
   return (await run('kcat', [...args, ...configs.flatMap(each => ['-X', each])], stop)).length
 }
 
-/** Replays both topics beside sends, at least once, so that the brokers compile that code. */
-export async function warmUp(brokers: Brokers, ms: number): Promise<void> {
+/** Replays the topics beside sends, at least once, so that the brokers compile that code. */
+export async function warmUp(
+  brokers: Brokers,
+  topics: readonly string[],
+  ms: number,
+): Promise<void> {
   await using producer = brokers.kafka.producer()
   const sends = new Trickle(500, n => sendLive(producer, n))
   const endMs = performance.now() + ms
   do {
-    for (const topic of storedTopics) await replay(brokers, topic)
+    for (const topic of topics) await replay(brokers, topic)
   } while (performance.now() < endMs)
   await sends.stop()
 }
 
-export async function replayTurn(
-  brokers: Brokers,
-  topic: StoredTopic,
-  source: Source,
-): Promise<Turn> {
-  const { site, settings, admin, kafka } = brokers
+export async function replayTurn(brokers: Brokers, work: TopicWork, source: Source): Promise<Turn> {
+  const { site, settings, admin } = brokers
+  const topic = work === 'small' ? work : 'large'
   await balance(brokers)
-  const stored = (await admin.fetchTopicOffsets(topic)).reduce((sum, { high }) => sum + high, 0)
-  using _source = await settings.volume.readFrom(source, site.directory)
+  const ends = (await admin.fetchTopicOffsets(topic)).map(({ high }) => high)
+  // The further readers start at other places, so that they do not simply share their reads.
+  const shares = work === 'four' ? [0.25, 0.5, 0.75] : []
+  const lasts = shares.map(share => Math.ceil((share * sumOf(ends)) / ends.length))
+  return await measureReplay(brokers, {
+    async prepare() {
+      const stack = new DisposableStack()
+      stack.use(await settings.volume.readFrom(source, site.directory))
+      if (work === 'busy') for (const _ of [1, 2]) stack.use(busyCore())
+      return stack
+    },
+    async read() {
+      const further = lasts.map(last => replay(brokers, topic, { last }))
+      return sumOf(await Promise.all([replay(brokers, topic), ...further]))
+    },
+    records: sumOf(ends) + sumOf(lasts.flatMap(last => ends.map(end => Math.min(end, last)))),
+    recordBytes: fills[topic].bytes,
+  })
+}
+
+const sumOf = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
+
+function busyCore(): Disposable {
+  // It also ends if this process is killed.
+  const child = spawn('sh', ['-c', 'while kill -0 $PPID; do :; done'], { stdio: 'ignore' })
+  return { [Symbol.dispose]: () => void child.kill('SIGKILL') }
+}
+
+export interface Replay {
+  /** Sets up the conditions, which last until the result is disposed of. */
+  prepare(): Promise<Disposable>
+  /** Resolves with the number of records that it has read. */
+  read(): Promise<number>
+  /** How many it must read. */
+  readonly records: number
+  readonly recordBytes: number
+}
+
+export async function measureReplay(
+  brokers: Brokers,
+  { prepare, read, records, recordBytes }: Replay,
+): Promise<Turn> {
+  const { site, settings, kafka } = brokers
+  using _conditions = await prepare()
   await using producer = kafka.producer()
   for (let n = 0; n < partitionCounts.live; n++) await sendLive(producer, n)
   const end = startTurn(site, settings.volume, brokers.pids())
   const sends = new Trickle(100, n => sendLive(producer, n))
-  const records = await replay(brokers, topic)
+  const count = await read()
   const figures = end()
   await sends.stop()
   brokers.check()
-  if (records !== stored) throw new Error(`kcat read ${records} of ${stored} records of ${topic}`)
-  return {
-    ...figures,
-    latenciesMs: sends.take(),
-    deliveredMb: (records * fills[topic].bytes) / 1e6,
-  }
+  if (count !== records) throw new Error(`kcat read ${count} of ${records} records`)
+  return { ...figures, latenciesMs: sends.take(), deliveredMb: (records * recordBytes) / 1e6 }
 }

@@ -1,7 +1,7 @@
 // One measurement of one row on one system, and the table of all of them.
 
 import { type Line, lineOf } from '../comparison.ts'
-import { readBytesOf } from '../processes.ts'
+import { anonymousMbOf, cpuSecondsOf, readBytesOf } from '../processes.ts'
 import {
   markdownTable,
   medianOf,
@@ -23,6 +23,11 @@ export interface Turn {
   readonly readMb: number
   /** Counted only on the volume. */
   readonly reads: number
+  /** On the volume it is below `readMb` if the brokers use a call that the model does not see. */
+  readonly modelledMb: number
+  readonly cpuSeconds: number
+  /** At the end of the turn. */
+  readonly memoryMb: number
   readonly warnings: readonly Warning[]
 }
 
@@ -32,12 +37,16 @@ export function startTurn(
   volume: Volume,
   pids: readonly number[],
 ): () => Omit<Turn, 'latenciesMs' | 'deliveredMb'> {
-  const [warnings, reads, bytes] = [site.watchLog(), volume.reads, readBytesOf(pids)]
+  const [warnings, counts, bytes] = [site.watchLog(), volume.counts, readBytesOf(pids)]
+  const cpuSeconds = cpuSecondsOf(pids)
   const startMs = performance.now()
   return () => ({
     seconds: (performance.now() - startMs) / 1_000,
     readMb: (readBytesOf(pids) - bytes) / 1e6,
-    reads: volume.reads - reads,
+    reads: volume.counts.reads - counts.reads,
+    modelledMb: (volume.counts.bytes - counts.bytes) / 1e6,
+    cpuSeconds: cpuSecondsOf(pids) - cpuSeconds,
+    memoryMb: anonymousMbOf(pids),
     warnings: warnings(),
   })
 }
@@ -58,7 +67,10 @@ const figures: Readonly<Record<string, (turn: Turn) => number>> = {
   'p99, ms': p99Of,
   'MB delivered': turn => turn.deliveredMb,
   'MB read': turn => turn.readMb,
+  'MB modelled': turn => turn.modelledMb,
   reads: turn => turn.reads,
+  'CPU s': turn => turn.cpuSeconds,
+  'memory, MB': turn => turn.memoryMb,
 }
 
 const cellOf = (value: number): string => (Number.isInteger(value) ? `${value}` : numberText(value))

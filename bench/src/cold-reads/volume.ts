@@ -3,7 +3,9 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { loadGlibc } from '@klamm/base/glibc'
 
 export const sources = ['cached', 'disk', 'volume'] as const
 export type Source = (typeof sources)[number]
@@ -23,18 +25,24 @@ export class Volume {
     const [library, control] = [join(directory, 'volume.so'), join(directory, 'volume.control')]
     const flags = ['-shared', '-fPIC', '-O2', '-U_FORTIFY_SOURCE']
     execFileSync('cc', [...flags, '-o', library, join(import.meta.dirname, 'volume.c'), '-ldl'])
-    writeFileSync(control, new BigInt64Array(2))
+    writeFileSync(control, new BigInt64Array(3))
     return new Volume(library, control)
   }
 
-  /** The reads of all processes that the model has delayed so far. */
-  get reads(): number {
-    return Number(readFileSync(this.#control).readBigInt64LE(8))
+  /** What the model has delayed so far, in all processes. */
+  get counts(): { readonly reads: number; readonly bytes: number } {
+    const at = (offset: number) => Number(readFileSync(this.#control).readBigInt64LE(offset))
+    return { reads: at(8), bytes: at(16) }
   }
 
   /** Warms or evicts the files below `directory`. Disposing the result switches the model off. */
-  async readFrom(source: Source, directory: string): Promise<Disposable> {
-    await (source === 'cached' ? forFiles(directory, 'cat', '{}', '+') : evict(directory))
+  async readFrom(
+    source: Source,
+    directory: string,
+    { hasManyFiles = false } = {},
+  ): Promise<Disposable> {
+    if (hasManyFiles) await prepareAll(directory, source)
+    else await (source === 'cached' ? forFiles(directory, 'cat', '{}', '+') : evict(directory))
     this.#switch(source === 'volume')
     return { [Symbol.dispose]: () => this.#switch(false) }
   }
@@ -48,6 +56,27 @@ export class Volume {
 export async function evict(directory: string): Promise<void> {
   await forFiles(directory, 'sync', '{}', '+')
   await forFiles(directory, 'dd', 'if={}', 'iflag=nocache', 'count=0', ';')
+}
+
+/**
+ * Includes small files, and starts no process for each. Kafka's indexes are left out: they are
+ * mapped, and each has 10 MB of holes.
+ */
+async function prepareAll(directory: string, source: Source): Promise<void> {
+  const advise = loadGlibc()?.func('int posix_fadvise(int, long, long, int)')
+  if (advise === undefined) throw new Error('evicting files needs glibc and koffi')
+  const dontNeed = 4
+  await once(spawn('sync', ['--file-system', directory]), 'exit')
+  for (const entry of await readdir(directory, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile() || /\.(time)?index$/.test(entry.name)) continue
+    // Brokers delete files meanwhile.
+    await using file = await open(join(entry.parentPath, entry.name)).catch(error => {
+      if (error.code !== 'ENOENT') throw error
+      return undefined
+    })
+    if (source === 'cached') await file?.readFile()
+    else if (file !== undefined) advise(file.fd, 0, 0, dontNeed)
+  }
 }
 
 /** Ignores the exit code, because brokers delete files meanwhile. */
