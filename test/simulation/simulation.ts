@@ -9,6 +9,7 @@ import { SimCluster } from '../../packages/testing/src/simulation/sim-cluster.ts
 import { Checkers } from './checkers/checkers.ts'
 import { groupDifference } from './checkers/derived-state.ts'
 import { Ghost } from './checkers/ghost.ts'
+import { checkReleasedBuffers } from './checkers/released-buffers.ts'
 import { consumerGroupConfigs } from './clients/group-protocols.ts'
 import { brokerIds, type Scenario } from './scenario.ts'
 import { longBackoffMs, shareConfigs } from './share/share-options.ts'
@@ -193,6 +194,7 @@ class Run {
     this.#checkers.checkConverged()
     const isFinished = (): boolean => extension?.unfinished(this.#cluster) === undefined
     await this.#until('LIV extension', isFinished, healLimitMs)
+    if (extension === undefined) await checkReleasedBuffers(this.#cluster)
   }
 
   /** Waits for all transactions to end. Some producers have stopped in the middle of one. */

@@ -25,12 +25,13 @@ export function totalBytes(parts: readonly Uint8Array[]): number {
   return length
 }
 
-/** Concatenates the parts, always into a new buffer. */
-export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
+/** Concatenates the parts, always into a new buffer, or into `target`, which has their length. */
+export function concatBytes(parts: readonly Uint8Array[], target?: Uint8Array): Uint8Array {
   const [first] = parts
   // Do not use `slice`: on a Buffer it returns a view, not a copy.
-  if (parts.length === 1 && first !== undefined) return new Uint8Array(first)
-  const joined = new Uint8Array(totalBytes(parts))
+  if (parts.length === 1 && first !== undefined && target === undefined)
+    return new Uint8Array(first)
+  const joined = target ?? new Uint8Array(totalBytes(parts))
   let offset = 0
   for (const part of parts) {
     joined.set(part, offset)

@@ -3,6 +3,17 @@
 export { assert, InvariantError, present, unreachable } from './assert.ts'
 export { Backoff, type BackoffOptions, backoffMs } from './backoff.ts'
 export { BoundedQueue, type QueueBounds } from './bounded-queue.ts'
+export {
+  BufferOwner,
+  BufferPool,
+  freeBuffer,
+  giveTo,
+  keep,
+  pin,
+  release,
+  retain,
+  unpin,
+} from './buffers.ts'
 export { type BudgetWaiter, ByteBudget } from './byte-budget.ts'
 export {
   compareBytes,

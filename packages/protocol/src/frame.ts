@@ -2,7 +2,7 @@
 // for a socket. Decoding extracts frames, without the length prefix, from a stream of chunks.
 
 import { Buffer } from 'node:buffer'
-import { assert, int32At } from '@klamm/base'
+import { assert, type BufferPool, int32At, release, retain } from '@klamm/base'
 import { codecOf } from './compile.ts'
 import { DecodeError } from './decode-error.ts'
 import { readResponseHeader, writeRequestHeader, writeResponseHeader } from './header.ts'
@@ -95,6 +95,8 @@ function read<T>(schema: ApiSchema, what: string, version: number, decode: () =>
 export interface FrameReaderOptions {
   /** Maximum frame size, excluding the length prefix. */
   readonly maxFrameBytes?: number
+  /** With a pool, or with chunks from one, the caller owns each frame and must release it. */
+  readonly buffers?: BufferPool | undefined
 }
 
 /** Chunks smaller than this are coalesced, to avoid keeping one object per tiny chunk. */
@@ -122,7 +124,11 @@ const maxPreallocatedBytes = 32 * 1024 * 1024
 export class FrameReader {
   /** Maximum frame size, excluding the length prefix. */
   maxFrameBytes: number
-  /** Received chunks not yet returned as frames. The first starts at `#headOffset`. */
+  readonly #buffers: BufferPool | undefined
+  /**
+   * Received chunks not yet returned as frames. The first starts at `#headOffset`. Each has a
+   * reference to its buffer, and `#coalescingBuffer` has one more.
+   */
   #chunks: Uint8Array[] = []
   #headOffset = 0
   #bufferedBytes = 0
@@ -135,7 +141,7 @@ export class FrameReader {
    * Invariant: if this buffer exists and `#chunks` is not empty, the last chunk is a slice of this
    * buffer and ends at that position.
    */
-  #coalescingBuffer: Buffer | undefined
+  #coalescingBuffer: Uint8Array | undefined
   #coalescedBytes = 0
   /**
    * True once `room()` has been called. From then on, the socket may write received bytes straight
@@ -145,6 +151,7 @@ export class FrameReader {
 
   constructor(options: FrameReaderOptions = {}) {
     this.maxFrameBytes = options.maxFrameBytes ?? defaultMaxFrameBytes
+    this.#buffers = options.buffers
   }
 
   /** Bytes received but not yet returned as a frame. */
@@ -185,8 +192,8 @@ export class FrameReader {
     if (this.#isDirectRead(chunk)) this.#extendLastChunk(chunk.byteLength)
     else if (this.#chunks.length > 0 && chunk.byteLength < smallChunkBytes) this.#coalesce(chunk)
     else {
-      this.#chunks.push(chunk)
-      this.#coalescingBuffer = undefined
+      this.#add(chunk)
+      this.#coalesceInto(undefined)
     }
   }
 
@@ -194,7 +201,10 @@ export class FrameReader {
   hasNext(): boolean {
     if (this.#frameBytes < 0) {
       if (this.#bufferedBytes < 4) return false
-      this.#frameBytes = this.#checkedFrameSize(int32At(this.#take(4), 0))
+      const prefix = this.#take(4)
+      const frameBytes = int32At(prefix, 0)
+      release(prefix)
+      this.#frameBytes = this.#checkedFrameSize(frameBytes)
     }
     return this.#missingBytes <= 0
   }
@@ -215,7 +225,7 @@ export class FrameReader {
     this.#bufferedBytes = 0
     this.#frameBytes = -1
     this.#drop(this.#chunks.length)
-    this.#coalescingBuffer = undefined
+    this.#coalesceInto(undefined)
   }
 
   get #missingBytes(): number {
@@ -237,14 +247,29 @@ export class FrameReader {
     return chunk.byteOffset === block.byteOffset + this.#coalescedBytes
   }
 
+  #allocate(byteLength: number): Uint8Array {
+    return this.#buffers?.take(byteLength) ?? Buffer.allocUnsafeSlow(byteLength)
+  }
+
+  #add(chunk: Uint8Array): void {
+    retain(chunk)
+    this.#chunks.push(chunk)
+  }
+
+  /** Takes over the caller's reference to `block`. */
+  #coalesceInto(block: Uint8Array | undefined): void {
+    if (this.#coalescingBuffer !== undefined) release(this.#coalescingBuffer)
+    this.#coalescingBuffer = block
+  }
+
   /** Appends a small chunk to the unused part of the coalescing buffer. */
   #coalesce(chunk: Uint8Array): void {
     let block = this.#coalescingBuffer
     if (block === undefined || this.#coalescedBytes + chunk.byteLength > block.byteLength) {
-      block = Buffer.allocUnsafeSlow(coalescingBufferBytes)
-      this.#coalescingBuffer = block
+      block = this.#allocate(coalescingBufferBytes)
+      this.#coalesceInto(block)
       this.#coalescedBytes = 0
-      this.#chunks.push(block.subarray(0, 0))
+      this.#add(block.subarray(0, 0))
     }
     block.set(chunk, this.#coalescedBytes)
     this.#extendLastChunk(chunk.byteLength)
@@ -255,50 +280,49 @@ export class FrameReader {
    * chunks, those bytes become the first one.
    */
   #extendLastChunk(byteLength: number): void {
-    const block = this.#coalescingBuffer as Buffer
+    const block = this.#coalescingBuffer as Uint8Array
     const last = this.#chunks.at(-1)
     const start = last === undefined ? this.#coalescedBytes : last.byteOffset - block.byteOffset
     this.#coalescedBytes += byteLength
-    this.#chunks[Math.max(0, this.#chunks.length - 1)] = block.subarray(start, this.#coalescedBytes)
+    const extended = block.subarray(start, this.#coalescedBytes)
+    if (last === undefined) this.#add(extended)
+    else this.#chunks[this.#chunks.length - 1] = extended
   }
 
   /**
    * Moves the buffered bytes to the start of a new buffer, sized for the frame if its size is
    * known.
    */
-  #moveToNewBuffer(): Buffer {
+  #moveToNewBuffer(): Uint8Array {
     const bytes = this.#bufferedBytes
     const neededBytes = this.#missingBytes > 0 ? this.#frameBytes : bytes + smallChunkBytes
     const allowedBytes = Math.max(maxPreallocatedBytes, 2 * bytes)
     const size = Math.max(coalescingBufferBytes, Math.min(neededBytes, allowedBytes))
-    const block = Buffer.allocUnsafeSlow(size)
+    const block = this.#allocate(size)
     if (bytes > 0) {
       this.#copyTo(block, bytes)
-      this.#chunks = [block.subarray(0, bytes)]
+      this.#add(block.subarray(0, bytes))
     }
     this.#headOffset = 0
-    this.#coalescingBuffer = block
+    this.#coalesceInto(block)
     this.#coalescedBytes = bytes
     return block
   }
 
-  /** Removes and returns the first `byteLength` bytes, which must be buffered. */
+  /** Removes and returns the first `byteLength` bytes, which must be buffered, and retains them. */
   #take(byteLength: number): Uint8Array {
     const head = this.#chunks[0]
     if (head === undefined || byteLength === 0) return new Uint8Array(0)
     this.#bufferedBytes -= byteLength
     const end = this.#headOffset + byteLength
-    if (end < head.byteLength) {
+    if (end <= head.byteLength) {
       const taken = head.subarray(this.#headOffset, end)
-      this.#headOffset = end
+      retain(taken)
+      if (end < head.byteLength) this.#headOffset = end
+      else this.#drop(1)
       return taken
     }
-    if (end === head.byteLength) {
-      const taken = head.subarray(this.#headOffset)
-      this.#drop(1)
-      return taken
-    }
-    const joined = Buffer.allocUnsafeSlow(byteLength)
+    const joined = this.#allocate(byteLength)
     this.#copyTo(joined, byteLength)
     return joined
   }
@@ -307,7 +331,7 @@ export class FrameReader {
    * Copies the first `byteLength` buffered bytes into `target` and removes them from the reader.
    * They may span several chunks.
    */
-  #copyTo(target: Buffer, byteLength: number): void {
+  #copyTo(target: Uint8Array, byteLength: number): void {
     let filled = 0
     let used = 0
     let offset = this.#headOffset
@@ -328,12 +352,13 @@ export class FrameReader {
   /** Removes the first `count` chunks. */
   #drop(count: number): void {
     this.#headOffset = 0
+    for (let i = 0; i < count; i++) release(this.#chunks[i] as Uint8Array)
     if (count < this.#chunks.length) {
       this.#chunks.splice(0, count)
       return
     }
     this.#chunks = []
     const isLeft = this.#usesDirectReads && this.#coalescedBytes !== this.#coalescingBuffer?.length
-    if (!isLeft) this.#coalescingBuffer = undefined
+    if (!isLeft) this.#coalesceInto(undefined)
   }
 }

@@ -34,6 +34,8 @@ export interface ReadOptions {
   readonly cacheBytes: number
   /** The time to read a value that it lacks. */
   readonly readMs: number
+  /** False for a system that cannot tell what its page cache has. */
+  readonly canAsk?: boolean
 }
 
 export const defaultDisk: DiskOptions = {

@@ -1,14 +1,13 @@
 // The reads of one process from a simulated disk with a small page cache. A load takes time. A
 // synchronous read that misses the cache freezes the process for that time, and is counted.
 
-import { concatBytes } from '@klamm/base'
-import type { DiskReads, ValuePart } from '@klamm/base/env'
+import { fillFrom } from '@klamm/base'
+import type { CopyResult, DiskReads, ValuePart } from '@klamm/base/env'
 import type { ReadOptions, SimDisk } from './disk.ts'
 import type { Gate } from './gate.ts'
 
 export class SimReads implements DiskReads {
   readonly waits = { count: 0, totalMs: 0 }
-  uncachedLoads = 0
   readonly #disk: SimDisk
   readonly #gate: Gate
   readonly #options: ReadOptions
@@ -49,26 +48,26 @@ export class SimReads implements DiskReads {
     this.#disk.onBlockingRead?.(name, this.#turn.count)
   }
 
-  /** The bytes are those at the start or at the end of the load, since commits go on meanwhile. */
-  load(name: string, parts: readonly ValuePart[]): Promise<Uint8Array | undefined> {
-    const disk = this.#disk
-    const find = (): (Uint8Array | undefined)[] => {
-      const file = disk.names.includes(name) ? disk.file(name) : undefined
-      return parts.map(({ key }) => file?.visible.get(key))
-    }
-    const before = find()
-    const misses = new Set(before.filter(value => value && !this.#cached.has(value))).size
+  copy(part: ValuePart, target: Uint8Array, mayWait: boolean): CopyResult {
+    if (!mayWait && this.#options.canAsk === false) return 'unknown'
+    const value = this.#find(part)
+    if (value === undefined || !(mayWait || this.#cached.has(value))) return 'uncached'
+    this.read(part.name, value)
+    return fillFrom(value, part.from, target) ? 'copied' : 'uncached'
+  }
+
+  load(parts: readonly ValuePart[]): Promise<void> {
+    const values = new Set(parts.flatMap(part => this.#find(part) ?? []))
+    const misses = [...values].filter(value => !this.#cached.has(value)).length
     return new Promise(resolve => {
-      this.#gate.after((misses + disk.random.float()) * this.#options.readMs, () => {
-        if (misses > 0) this.uncachedLoads += 1
-        const values = disk.random.chance(0.5) ? before : find()
-        for (const value of values) if (value !== undefined) this.touch(value)
-        const found = parts.flatMap(({ from, length }, i) => {
-          const bytes = values[i]?.subarray(from, from + length)
-          return bytes?.length === length ? [bytes] : []
-        })
-        resolve(found.length === parts.length ? concatBytes(found).slice() : undefined)
+      this.#gate.after((misses + this.#disk.random.float()) * this.#options.readMs, () => {
+        for (const value of values) this.touch(value)
+        resolve()
       })
     })
+  }
+
+  #find({ name, key }: ValuePart): Uint8Array | undefined {
+    return this.#disk.names.includes(name) ? this.#disk.file(name).visible.get(key) : undefined
   }
 }

@@ -3,8 +3,8 @@
 // too long, the connection breaks.
 
 import { Buffer } from 'node:buffer'
-import { present, totalBytes } from '@klamm/base'
-import { type ByteStream, NetworkError, type StreamHandlers } from '@klamm/base/env'
+import { concatBytes, present, totalBytes } from '@klamm/base'
+import { type ByteStream, lendChunk, NetworkError, type StreamHandlers } from '@klamm/base/env'
 import type { Gate } from './gate.ts'
 import type { Link, Plane } from './links.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -308,7 +308,8 @@ export class SimStream implements ByteStream {
       const chunk = this.#inbox.shift()
       if (chunk === undefined) break
       this.#peer.#consumed(chunk.length)
-      handlers.onData(chunk)
+      const { buffers } = handlers
+      lendChunk(handlers, buffers ? concatBytes([chunk], buffers.allocate(chunk.length)) : chunk)
     }
     const closing = this.#closing
     if (this.#state !== 'closed' && closing !== undefined && this.#inbox.length === 0) {

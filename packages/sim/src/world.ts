@@ -2,7 +2,7 @@
 // one seed. The real broker and client code runs in this world, using the `Env` that
 // `SimNode.start` returns.
 
-import { assert, type Random, seededRandom } from '@klamm/base'
+import { assert, BufferPool, type Random, seededRandom } from '@klamm/base'
 import type { Env, ProcessInfo } from '@klamm/base/env'
 import { SimClock, type WallClock, wallMsOf } from './clock.ts'
 import { type DiskOptions, SimDisk } from './disk.ts'
@@ -22,6 +22,13 @@ export interface SimWorldOptions {
   readonly disk?: Partial<DiskOptions>
   /** The minimum level of log lines recorded in the trace. Default: `info`. */
   readonly logLevel?: LogLevel
+}
+
+/** Even a small request takes the path of a large one. As in a real pool, memory is dirty. */
+const buffers = {
+  minBytes: 128,
+  maxSpareBytes: 256 * 1024,
+  allocate: (byteLength: number) => new Uint8Array(byteLength).fill(0xa5).buffer,
 }
 
 export class SimWorld {
@@ -76,6 +83,8 @@ export class SimNode {
   readonly #wall: WallClock = { offsetMs: 0 }
   #gate: Gate | undefined
   #incarnation = 0
+  /** @private The pool of the latest process. */
+  buffers: BufferPool | undefined
 
   constructor(world: SimWorld, name: string, random: Random, disk: Partial<DiskOptions>) {
     this.name = name
@@ -117,6 +126,7 @@ export class SimNode {
     const self = { name: this.name, gate }
     const random = this.#random.fork(`${this.#incarnation}`)
     const startMs = scheduler.nowMs
+    this.buffers = new BufferPool(buffers)
     return {
       process: { id: `${this.name}:${this.#incarnation}`, ageMs: () => scheduler.nowMs - startMs },
       clock: new SimClock(scheduler, gate, this.#wall),
@@ -126,6 +136,7 @@ export class SimNode {
       peers: network.attach(self, 'peer'),
       storage: new SimStorage(this.disk, gate, record),
       log: new SimLogger(record, logLevel),
+      buffers: this.buffers,
     }
   }
 

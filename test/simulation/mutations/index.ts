@@ -3,6 +3,7 @@
 import { accessMutations } from './access.ts'
 import { autopilotMutations } from './autopilot.ts'
 import { backupMutations } from './backup.ts'
+import { bufferMutations } from './buffers.ts'
 import { buildMutations } from './builds.ts'
 import { bullmqMutations } from './bullmq.ts'
 import { cleanupMutations } from './cleanup.ts'
@@ -111,4 +112,5 @@ export const mutations: readonly Mutation[] = [
   ...buildMutations,
   ...warningMutations,
   ...readMutations,
+  ...bufferMutations,
 ]

@@ -1,9 +1,7 @@
 // Bugs in reading records that are no longer in memory.
 
 import { BatchLoader } from '../../../packages/broker/src/storage/segments/batch-loader.ts'
-import { LoadedBlocks } from '../../../packages/broker/src/storage/segments/loaded-blocks.ts'
 import { TurnAllowance } from '../../../packages/broker/src/storage/segments/read-allowance.ts'
-import { readChangingLogs } from '../reads/changing-logs.ts'
 import { replayAll } from '../reads/replays.ts'
 import { getter, type Mutation, method, violationOf } from './mutation.ts'
 
@@ -22,11 +20,5 @@ export const readMutations: readonly Mutation[] = [
     what: 'a turn of the event loop goes on however often it has waited for the disk',
     hunt: huntIn(replayAll),
     apply: () => method(TurnAllowance.prototype, 'mayRead', () => () => true),
-  },
-  {
-    name: 'sto-load-outlives-change',
-    what: 'loaded batches are served after they were truncated or replaced',
-    hunt: huntIn(readChangingLogs),
-    apply: () => method(LoadedBlocks.prototype, 'invalidate', () => () => {}),
   },
 ]

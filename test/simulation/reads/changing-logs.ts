@@ -82,7 +82,7 @@ class Run {
         atLeastOne: true,
       }
       const { promise, resolve } = Promise.withResolvers<void>()
-      const { endOffset, waitsFor } = log.loaded(request, random.pick(['ahead', 'next']), resolve)
+      const { endOffset, isWhole } = log.loaded(request, resolve)
       try {
         const { chunks, nextOffset } = log.read(offset, maxBytes, endOffset, true)
         const infos = nextOffset > offset ? [...log.batches(offset, nextOffset)] : []
@@ -96,7 +96,9 @@ class Run {
           throw error
         offset += 1
       }
-      await (waitsFor ? promise : this.#env.clock.sleep(1 + random.below(5)))
+      await (!isWhole && endOffset <= request.fromOffset
+        ? promise
+        : this.#env.clock.sleep(1 + random.below(5)))
     }
   }
 
@@ -121,7 +123,7 @@ export async function readChangingLogs(seed: number): Promise<{ read: number; lo
       segmentBytes: random.pick([10_000, 100_000]),
       cacheBytes: random.pick([0, 3_000]),
       indexCacheBytes: random.pick([0, 5_000, 1e6]),
-      readCacheBytes: random.pick([0, 100_000, 1e7]),
+      readAheadBytes: random.pick([0, 100_000, 1e7]),
     })
     const run = new Run(env, store)
     const others = Promise.all([run.move(), ...[...ids, ...ids].map(id => run.read(id))])

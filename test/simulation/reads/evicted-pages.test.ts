@@ -25,12 +25,12 @@ test('a reader proceeds although its index page is evicted after every load', as
       // A job table looks ahead in the index like this, before each read.
       expect([...log.batches(0, 200)]).toHaveLength(200)
       const { promise, resolve } = Promise.withResolvers<void>()
-      if (log.loaded(request, 'next', resolve).waitsFor === undefined) break
+      if (log.loaded(request, resolve).isWhole) break
       await promise
     }
     await store.close()
     return waits
   }
-  // One for the page, and one for the batch.
-  expect(await world.scheduler.settle(countWaits(), 60_000)).toBe(2)
+  // One load has the page, and then the batch.
+  expect(await world.scheduler.settle(countWaits(), 60_000)).toBe(1)
 })

@@ -16,7 +16,7 @@ const storeSizes = {
   indexCacheBytes: 30_000,
   pageRows: 64,
   checkpointRows: 200,
-  readCacheBytes: 500_000,
+  readAheadBytes: 500_000,
 }
 const config = new Map([
   ['log.cleaner.backoff.ms', '1000'],

@@ -1,6 +1,7 @@
 // All external dependencies in one object. Broker code accesses clocks, sockets, disks and
 // randomness only through this object, so a whole cluster can run in a simulator.
 
+import type { BufferPool } from '../buffers.ts'
 import type { Random } from '../random.ts'
 import type { Clock } from './clock.ts'
 import type { Logger } from './logger.ts'
@@ -25,6 +26,8 @@ export interface Env {
   /** Where the cluster is backed up. Undefined without a backup. */
   readonly objects?: ObjectStore | undefined
   readonly log: Logger
+  /** @private The source of a broker's large buffers. Without it, they are all garbage. */
+  readonly buffers?: BufferPool | undefined
   /** @private The CPU time that this thread has used, in ms. Undefined in virtual time. */
   readonly cpuMs?: (() => number) | undefined
 }

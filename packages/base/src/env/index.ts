@@ -14,6 +14,7 @@ export {
   type StorageErrorCode,
   TimeoutError,
 } from './errors.ts'
+export { lendChunk } from './lend-chunk.ts'
 export { LocalNetwork } from './local-network.ts'
 export { LogThrottle } from './log-throttle.ts'
 export { type LogFields, type Logger, silentLogger } from './logger.ts'
@@ -33,6 +34,7 @@ export type { Secrets } from './secrets.ts'
 export { offerSimulatedClients, simulatedClient } from './simulation-hook.ts'
 export { sleepOn } from './sleep.ts'
 export type {
+  CopyResult,
   DiskReads,
   Durability,
   Environment,

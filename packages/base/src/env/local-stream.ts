@@ -5,6 +5,7 @@ import { present } from '../assert.ts'
 import { concatBytes, totalBytes } from '../bytes.ts'
 import type { Clock } from './clock.ts'
 import { NetworkError } from './errors.ts'
+import { lendChunk } from './lend-chunk.ts'
 import type { ByteStream, StreamHandlers } from './network.ts'
 import { NextTurn } from './next-turn.ts'
 
@@ -76,7 +77,8 @@ export class LocalStream implements ByteStream {
     if (bytes > 0) {
       this.#queuedBytes += bytes
       // Copy, because the receiver may modify the chunk.
-      this.#peer.#receive(concatBytes(chunks))
+      const peer = this.#peer
+      peer.#receive(concatBytes(chunks, peer.#handlers?.buffers?.allocate(bytes)))
     }
     if (this.#queuedBytes < highMarkBytes) return true
     this.#mustDrain = true
@@ -156,7 +158,7 @@ export class LocalStream implements ByteStream {
       const chunk = this.#inbox.shift()
       if (chunk === undefined) return
       this.#peer.#consumed(chunk.length)
-      handlers.onData(chunk)
+      lendChunk(handlers, chunk)
     }
     if (this.#inbox.length > 0) this.#nextTurn.schedule()
   }

@@ -1,6 +1,8 @@
 // Byte streams between a client and a broker, or between two brokers. Implemented by TCP, Unix
 // sockets, MessagePorts between threads, and the simulated network.
 
+import type { BufferPool } from '../buffers.ts'
+
 /**
  * A listener's address. `tcp` is a host and port, and `unix` is a socket path. `peer` identifies a
  * broker on the private inter-broker network, which clients cannot reach.
@@ -12,6 +14,8 @@ export type Address =
 
 /** A stream's callbacks. All are called from the event loop, never re-entrantly. */
 export interface StreamHandlers {
+  /** @private If set, the chunks of `onData` may be from this pool, and are only borrowed. */
+  readonly buffers?: BufferPool | undefined
   /** Receives the next bytes. The receiver owns the chunk; the stream never reuses it. */
   onData(chunk: Uint8Array): void
   /**

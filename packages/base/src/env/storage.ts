@@ -85,27 +85,30 @@ export interface Environment {
   close(): Promise<void>
 }
 
-/** `length` bytes of the value of `key`, from its byte `from` on. */
+/** `length` bytes of the value of `key` in the store `name`, from its byte `from` on. */
 export interface ValuePart {
+  readonly name: string
   readonly key: Uint8Array
   readonly from: number
   readonly length: number
 }
 
+/** `unknown`: the system cannot tell what its page cache has. */
+export type CopyResult = 'copied' | 'uncached' | 'unknown'
+
 /** What an engine offers if its synchronous reads may have to wait for a disk. */
 export interface DiskReads {
   /** How often, and for how long in all, this event loop has waited for a synchronous read. */
   readonly waits: { readonly count: number; readonly totalMs: number }
-  /** How many of the ended loads have waited for the disk. */
-  readonly uncachedLoads: number
   /** Set if even data that was just written is slow to read, as under an injected fault. */
   readonly isUncached?: boolean
   /**
-   * Reads committed parts of the store `name` into one buffer, while the event loop goes on. The
-   * store need not be open. Commits go on too, so the caller must verify the bytes. Resolves to
-   * undefined after any failure, whose cause a synchronous read then reports.
+   * Fills `target` from the start of a part. An append-only store need not be open. A failure
+   * counts as `uncached`, and `Environment.copy` reports its cause.
    */
-  load(name: string, parts: readonly ValuePart[]): Promise<Uint8Array | undefined>
+  copy(part: ValuePart, target: Uint8Array, mayWait: boolean): CopyResult
+  /** Brings committed parts into the page cache, while the event loop goes on. Never rejects. */
+  load(parts: readonly ValuePart[]): Promise<void>
 }
 
 /** The durability guarantee that holds once the promise returned by `commit` has resolved. */

@@ -56,7 +56,6 @@ export interface BlockingThreadsOptions {
 
 interface Job extends TaskOptions {
   readonly task: unknown
-  readonly transfer?: ArrayBuffer[] | undefined
   readonly isForMailbox?: boolean
   readonly resolve: (refusal: Declined | undefined) => void
   readonly onResult?: (result: unknown) => void
@@ -120,10 +119,10 @@ export class BlockingThreads<Task> {
   }
 
   /** Like `run`, for a task with a result. Calls `fallback` if the task is declined. */
-  call(task: Task, fallback: () => unknown, transfer?: ArrayBuffer[]): Promise<unknown> {
+  call(task: Task, fallback: () => unknown): Promise<unknown> {
     return new Promise((onResult, reject) => {
       const resolve = (): void => onResult(Promise.resolve().then(fallback))
-      this.#waiting.push({ task, transfer, resolve, onResult, reject })
+      this.#waiting.push({ task, resolve, onResult, reject })
       this.#dispatch()
     })
   }
@@ -309,5 +308,5 @@ function send(thread: Thread, job: Job): void {
   const { isForMailbox = false, task } = job
   if (isForMailbox && thread.mailbox.put(task as MailboxTask)) return
   thread.mailbox.messageSent()
-  thread.worker.send(isForMailbox ? null : task, job.transfer)
+  thread.worker.send(isForMailbox ? null : task)
 }

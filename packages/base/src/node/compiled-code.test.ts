@@ -48,14 +48,6 @@ test('ignores and replaces a corrupt cache file', () => {
   expect(readFileSync(path)).not.toEqual(bytes)
 })
 
-test('a program that changes V8’s garbage collection flags still reuses its cache', () => {
-  file('body.cjs', `require('${sources}collector.ts').collectAfterStart(); console.log('done')`)
-  expect(run()).toBe('done')
-  const kept = keptFiles()
-  expect(run()).toBe('done')
-  expect(keptFiles()).toEqual(kept)
-})
-
 test('each command has its own cache file', () => {
   run('broker')
   run('topic')

@@ -7,6 +7,7 @@ export {
   type TaskOptions,
   type TaskReply,
 } from './blocking-threads.ts'
+export { nodeBufferPool } from './buffer-pool.ts'
 export { applicationClock, fromFakeDate, nodeClock } from './clock.ts'
 export { threadCpuMs } from './cpu-time.ts'
 export { tryLockExclusive, tryLockShared } from './file-lock.ts'

@@ -4,18 +4,13 @@
 // stopped allocating.
 
 import { getHeapStatistics } from 'node:v8'
+import type { BufferPool } from '../buffers.ts'
 import { type GarbageLimits, GarbagePolicy } from '../garbage-policy.ts'
 import { collectGarbage, startCollection } from './collect-garbage.ts'
-import { limitYoungGeneration } from './collector.ts'
 import { isBun } from './is-bun.ts'
 import { clearTimeout, performance, setTimeout, type Timeout } from './real-time.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { trimAllocator } from './trim-allocator.ts'
-
-export interface MemoryKeeperOptions extends GarbageLimits {
-  /** The size at which V8's young generation stops growing, in Klamm's own processes. */
-  readonly youngBytes: number
-}
 
 let timer: Timeout | undefined
 
@@ -23,22 +18,21 @@ let timer: Timeout | undefined
  * Watches this thread until it exits; a second call replaces the first. Call it only in a thread
  * that runs nothing but a broker, because a collection can pause the thread.
  */
-export function keepMemory(options: MemoryKeeperOptions): void {
+export function keepMemory(limits: GarbageLimits, buffers: BufferPool): void {
   // Bun's collector counts buffers, and also runs in an idle thread.
   if (isBun) return
-  const policy = new GarbagePolicy(options)
+  const policy = new GarbagePolicy(limits)
   // Only a full collection finalizes an object.
   const collections = new FinalizationRegistry<void>(() => policy.collectionEnded())
   const check = (): void => {
-    limitYoungGeneration(options.youngBytes)
-    const action = policy.decide(sample())
+    const action = policy.decide(sample(buffers))
     if (action === 'start') {
       collections.register({}, undefined)
       startCollection()
     } else if (action === 'collect') {
       const startedMs = performance.now()
       collectGarbage({ shrinks: false })
-      policy.collected(sample(), performance.now() - startedMs)
+      policy.collected(sample(buffers), performance.now() - startedMs)
     } else if (action === 'trim') trimAllocator()
     timer = setTimeout(check, policy.nextCheckMs).unref()
   }
@@ -46,8 +40,9 @@ export function keepMemory(options: MemoryKeeperOptions): void {
   timer = setTimeout(check, policy.nextCheckMs).unref()
 }
 
-function sample() {
-  const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics()
+function sample(buffers: BufferPool) {
+  const { used_heap_size: heapBytes, external_memory } = getHeapStatistics()
+  const bufferBytes = external_memory - buffers.totalBytes
   const { active: activeMs } = performance.eventLoopUtilization()
   return { nowMs: performance.now(), activeMs, heapBytes, bufferBytes, residentBytes }
 }

@@ -3,8 +3,9 @@
 
 import type { MessagePort } from 'node:worker_threads'
 import { assert } from '../assert.ts'
+import { pin, unpin } from '../buffers.ts'
 import { totalBytes } from '../bytes.ts'
-import { type ByteStream, NetworkError, type StreamHandlers } from '../env/index.ts'
+import { type ByteStream, lendChunk, NetworkError, type StreamHandlers } from '../env/index.ts'
 import { setImmediate } from './real-time.ts'
 
 /** Maximum unacknowledged bytes, which bounds the data the other thread has to buffer. */
@@ -76,7 +77,11 @@ export class PortStream implements ByteStream {
 
   write(chunks: readonly Uint8Array[]): boolean {
     if (this.#state !== 'open') return false
-    for (const chunk of chunks) if (chunk.length > 0) this.#outbox.push(chunk)
+    for (const chunk of chunks) {
+      pin(chunk)
+      if (chunk.length > 0) this.#outbox.push(chunk)
+      else unpin(chunk)
+    }
     this.#outboxBytes += totalBytes(chunks)
     this.#scheduleFlush()
     if (this.queuedBytes < highMarkBytes) return true
@@ -135,7 +140,9 @@ export class PortStream implements ByteStream {
   /** Moves the next `count` bytes of the outbox into a transferable buffer. */
   #take(count: number): Uint8Array<ArrayBuffer> {
     // Never use the Buffer pool: the whole ArrayBuffer is transferred to the other thread.
-    const data = new Uint8Array(Buffer.allocUnsafeSlow(count).buffer)
+    const data =
+      this.#handlers?.buffers?.allocate(count) ??
+      new Uint8Array(Buffer.allocUnsafeSlow(count).buffer)
     let filled = 0
     let wholeChunks = 0
     while (filled < count) {
@@ -149,7 +156,7 @@ export class PortStream implements ByteStream {
       this.#sentOfFirst = 0
       wholeChunks += 1
     }
-    this.#outbox.splice(0, wholeChunks)
+    for (const chunk of this.#outbox.splice(0, wholeChunks)) unpin(chunk)
     this.#outboxBytes -= count
     return data
   }
@@ -195,7 +202,7 @@ export class PortStream implements ByteStream {
       const chunk = this.#inbox.shift()
       if (chunk === undefined) break
       this.#ack(chunk.length)
-      handlers.onData(chunk)
+      lendChunk(handlers, chunk)
     }
     if (this.#state !== 'closed' && this.#closing !== undefined && this.#inbox.length === 0) {
       if (!this.#isEndSent) this.#post({ acked: this.#takeAck(), end: true })
@@ -225,7 +232,7 @@ export class PortStream implements ByteStream {
   #close(error: Error | undefined): void {
     this.#state = 'closed'
     this.#inbox = []
-    this.#outbox = []
+    for (const chunk of this.#outbox.splice(0)) unpin(chunk)
     this.#outboxBytes = 0
     this.#unackedBytes = 0
     this.#unreportedClose = { error }

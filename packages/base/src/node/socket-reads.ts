@@ -4,7 +4,8 @@
 import { Buffer } from 'node:buffer'
 import { type OnReadOpts, Socket } from 'node:net'
 import { assert } from '../assert.ts'
-import type { StreamHandlers } from '../env/index.ts'
+import { pin, unpin } from '../buffers.ts'
+import { lendChunk, type StreamHandlers } from '../env/index.ts'
 
 /**
  * The read buffer used when `StreamHandlers.room` supplies none. All sockets of the thread share
@@ -35,7 +36,7 @@ export class SocketReads {
       assert(this.#held === undefined, 'the socket was read before the last chunk was delivered')
       const filled = room.subarray(0, byteLength)
       this.#wasDirectRead = room !== sharedBuffer && room !== peekBuffer
-      const chunk = this.#wasDirectRead ? filled : copyOf(filled)
+      const chunk = this.#wasDirectRead ? filled : this.#copyOf(filled)
       if (this.#isPaused) this.#held = chunk
       else this.#deliver(chunk)
       return this.#held === undefined
@@ -49,10 +50,13 @@ export class SocketReads {
   #isPaused = true
   /** A chunk received while paused. The socket is not read while this field is set. */
   #held: Uint8Array | undefined
+  /** The receiver's buffer, from when the kernel may write to it until its bytes are delivered. */
+  #pinned: Uint8Array | undefined
 
   /** Attaches the socket that was created with `options`. Delivery starts paused. */
   attach(socket: Socket): void {
     this.#socket = socket
+    socket.on('close', () => this.#unpin())
   }
 
   pause(): void {
@@ -89,19 +93,36 @@ export class SocketReads {
   #nextBuffer(): Uint8Array {
     // Do not read into the receiver's own buffer while a chunk that arrived during a pause is still
     // undelivered: that chunk may occupy the same memory.
-    const place = this.#held === undefined ? this.receiver?.room?.() : undefined
+    const isOpen = this.#held === undefined && this.#socket?.destroyed !== true
+    const place = isOpen ? this.receiver?.room?.() : undefined
+    if (place !== undefined && pin(place)) this.#pinned = place
     return place ?? (this.#wasDirectRead ? peekBuffer : sharedBuffer)
   }
 
   #deliver(chunk: Uint8Array): void {
     try {
-      this.receiver?.onData(chunk)
+      if (this.#wasDirectRead) this.receiver?.onData(chunk)
+      else if (this.receiver !== undefined) lendChunk(this.receiver, chunk)
+      this.#unpin()
     } catch (error) {
       // Destroy the socket, or Node would read into the same buffer again and overwrite the
       // receiver's data.
       this.#socket?.destroy()
       throw error
     }
+  }
+
+  #unpin(): void {
+    if (this.#pinned !== undefined) unpin(this.#pinned)
+    this.#pinned = undefined
+  }
+
+  /** Avoids Node's Buffer pool, of which a small copy would keep a whole slab in memory. */
+  #copyOf(bytes: Uint8Array): Uint8Array {
+    const copy =
+      this.receiver?.buffers?.allocate(bytes.length) ?? Buffer.allocUnsafeSlow(bytes.length)
+    copy.set(bytes)
+    return copy
   }
 
   readonly #release = (): void => {
@@ -111,14 +132,4 @@ export class SocketReads {
     this.#deliver(held)
     this.#socket.resume()
   }
-}
-
-/**
- * Returns a copy of `bytes` that does not use Node's Buffer pool. A small pooled copy would keep a
- * whole slab of the pool in memory.
- */
-function copyOf(bytes: Uint8Array): Uint8Array {
-  const copy = Buffer.allocUnsafeSlow(bytes.length)
-  copy.set(bytes)
-  return copy
 }

@@ -2,7 +2,8 @@
 // those of one event loop iteration are batched into one system call.
 
 import { Socket } from 'node:net'
-import type { ByteStream, StreamHandlers } from '../env/index.ts'
+import { pin, unpin } from '../buffers.ts'
+import { type ByteStream, lendChunk, type StreamHandlers } from '../env/index.ts'
 import { clearTimeout, performance, setImmediate, setTimeout, type Timeout } from './real-time.ts'
 import { networkError } from './socket-errors.ts'
 import type { SocketReads } from './socket-reads.ts'
@@ -85,7 +86,10 @@ export class SocketStream implements ByteStream {
     if (!isFirst) return
     if (this.#reads === undefined) {
       this.#socket.on('data', (chunk: Uint8Array) => {
-        if (!this.#isEnding) this.#handlers?.onData(chunk)
+        const receiver = this.#isEnding ? undefined : this.#handlers
+        const isWhole = receiver?.buffers !== undefined && chunk.length === chunk.buffer.byteLength
+        if (isWhole) lendChunk(receiver, chunk)
+        else receiver?.onData(chunk)
       })
     }
     if (this.#isPaused) this.#source.pause()
@@ -102,7 +106,10 @@ export class SocketStream implements ByteStream {
       if (!isAlone) setImmediate(this.#uncork)
     }
     let isBelowMark = true
-    for (const chunk of chunks) isBelowMark = socket.write(chunk)
+    for (const chunk of chunks) {
+      // Node calls back when the kernel has the bytes, or the socket is closed.
+      isBelowMark = pin(chunk) ? socket.write(chunk, () => unpin(chunk)) : socket.write(chunk)
+    }
     if (!isBelowMark) this.#mustDrain = true
     if (isAlone) {
       this.#uncork()

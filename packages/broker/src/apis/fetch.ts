@@ -16,13 +16,8 @@ import type {
   FetchPartition,
   SessionPartition,
 } from '../fetch/core/fetch-session.ts'
-import {
-  type FetchedData,
-  FetchReader,
-  type FetchReaderOptions,
-  type FollowerId,
-  isolationOf,
-} from '../fetch/fetch-reader.ts'
+import { FetchReader, isolationOf } from '../fetch/fetch-reader.ts'
+import type { FetchedData, FetchReaderOptions, FollowerId } from '../fetch/fetch-types.ts'
 import { watchIfIdle } from '../fetch/idle-partitions.ts'
 import { isOldJobListing } from '../jobs/old-clients/old-listing.ts'
 import { diskFullFetchBytes, freeRequestBytesPerConnection } from '../limits.ts'
@@ -133,6 +128,7 @@ function readerOptions(
     consumerZone: consumerZoneOf(request, needs.metadata.image),
     // Followers bypass the memory pool: they fetch only a few MiB, and must not be starved.
     memory: context.listener === 'peer' ? undefined : needs.responseMemory,
+    owner: context.owner,
     signal: context.signal,
   }
 }

@@ -83,8 +83,8 @@ export const bufferShares = {
   /** Unsent responses and remote reads. Fetches shrink to one batch at half of this. */
   responses: { share: 0.2, mostMiB: 512 },
   tailCache: { share: 0.05, mostMiB: 16 },
-  /** Older batches that are loaded ahead of their readers. */
-  readCache: { share: 0.05, mostMiB: 32 },
+  /** The page cache for older batches that are loaded ahead of their readers. */
+  readAhead: { share: 0.05, mostMiB: 32 },
   indexCache: { share: 0.05, mostMiB: 16 },
   /** Decompressed batches that consecutive share fetches read from. */
   parsedBatches: { share: 0.05, mostMiB: 32 },
@@ -114,6 +114,8 @@ export type MemoryLimits = Readonly<Record<StateLimit | keyof typeof bufferShare
   readonly readThreads: number
   /** How much dead memory may wait for the garbage collector. */
   readonly garbageBytes: number
+  /** The part of that which a buffer pool may keep for reuse. */
+  readonly spareBufferBytes: number
   /** The most that state, buffers and garbage should use together. */
   readonly ceilingBytes: number
 }
@@ -132,6 +134,7 @@ export function memoryLimits(
   )
   const configured = numberOf(brokerValue('queued.max.request.bytes', staticLayers(config)) ?? '')
   const requests = configured > 0 ? configured : buffers.requests
+  const garbageBytes = Math.floor(Math.min(usableBytes * parts.garbage, maxGarbageBytes))
   return {
     ...mapValues(
       stateShares,
@@ -147,7 +150,8 @@ export function memoryLimits(
     ),
     readThreads: Math.min(4, Math.floor(usableBytes / bytesPerReadThread)),
     ceilingBytes: usableBytes,
-    garbageBytes: Math.floor(Math.min(usableBytes * parts.garbage, maxGarbageBytes)),
+    garbageBytes,
+    spareBufferBytes: Math.floor(garbageBytes / 4),
   }
 }
 

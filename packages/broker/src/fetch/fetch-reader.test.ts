@@ -18,7 +18,8 @@ import {
 import { unthrottled } from '../partition/testing/unthrottled.ts'
 import { appendProduced } from '../produce/append.ts'
 import { settled } from '../testing/turns.ts'
-import { type FetchedData, FetchReader, type FetchReaderOptions } from './fetch-reader.ts'
+import { FetchReader } from './fetch-reader.ts'
+import type { FetchedData, FetchReaderOptions } from './fetch-types.ts'
 import { ParkedFetches } from './parked-fetches.ts'
 
 function imageWith(leader: number): MetadataImage {

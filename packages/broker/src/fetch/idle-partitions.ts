@@ -6,7 +6,7 @@ import type { IdleFetch, IdleWatcher } from '../partition/core/idle-fetch.ts'
 import type { ReadableLog } from '../partition/core/readable-log.ts'
 import type { FetchPartition } from './core/fetch-session.ts'
 import { problemWithLeaderEpoch, readableEnd } from './core/read-plan.ts'
-import type { FetchedData, FetchReaderOptions } from './fetch-reader.ts'
+import type { FetchedData, FetchReaderOptions } from './fetch-types.ts'
 
 type Reader = Pick<FetchReaderOptions, 'follower' | 'leaderOnly' | 'limits'>
 

@@ -3,7 +3,7 @@
 import { StorageError } from '@klamm/base/env'
 import { splitBatches } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
-import type { BatchInfo, LoadRequest } from '../storage/segments/store-api.ts'
+import type { BatchInfo, ReadRequest } from '../storage/segments/store-api.ts'
 
 /**
  * Reads whole batches, starting with the one that contains `offset`. Returns at least one batch
@@ -25,7 +25,7 @@ export function loadFrom(
   { log }: Pick<Partition, 'log'>,
   fromOffset: number,
   maxBytes: number,
-): LoadRequest {
+): ReadRequest {
   return { fromOffset, maxBytes, endOffset: log.logEndOffset, atLeastOne: true }
 }
 

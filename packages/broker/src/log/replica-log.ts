@@ -3,15 +3,16 @@
 // state are taken at committed offsets, so that only a short part of the log has to be replayed
 // after a restart or a truncation.
 
+import type { BufferOwner } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import { type BatchHeader, isControlBatch, RecordsError, readMarker } from '@klamm/protocol'
 import type {
   BatchInfo,
+  CachedRead,
   Loaded,
-  LoadMode,
-  LoadRequest,
   PartitionLog,
   ReadAllowance,
+  ReadRequest,
   ReadResult,
   StoredBatch,
   StoredBatchHeader,
@@ -192,9 +193,22 @@ export class ReplicaLog {
     return this.#log.read(fromOffset, maxBytes, endOffset, minOneBatch)
   }
 
-  /** How much of a read is in memory; see `PartitionLog`. */
-  loaded(request: LoadRequest, mode: LoadMode, onLoad: () => void): Loaded {
-    return this.#log.loaded(request, mode, onLoad)
+  /** Reads without waiting for the disk; see `PartitionLog`. */
+  readCached(request: ReadRequest, owner: BufferOwner, onLoad: () => void): CachedRead {
+    return this.#log.readCached(request, owner, onLoad)
+  }
+
+  loadAhead(request: ReadRequest): number {
+    return this.#log.loadAhead(request)
+  }
+
+  isInMemory(offset: number): boolean {
+    return this.#log.isInMemory(offset)
+  }
+
+  /** How much of a read would not wait; see `PartitionLog`. */
+  loaded(request: ReadRequest, onLoad: () => void): Loaded {
+    return this.#log.loaded(request, onLoad)
   }
 
   /** Prepares a read. The log may change meanwhile; see `PartitionLog`. */

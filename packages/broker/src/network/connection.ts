@@ -4,6 +4,7 @@
 // yields the event loop to other connections.
 
 import { setMaxListeners } from 'node:events'
+import { BufferOwner, type BufferPool, keep, release, retain } from '@klamm/base'
 import {
   type ByteStream,
   beginsWithTls,
@@ -12,7 +13,7 @@ import {
   type Timer,
   tlsMismatchAlert,
 } from '@klamm/base/env'
-import { DecodeError, FrameReader } from '@klamm/protocol'
+import { DecodeError, FrameReader, Produce } from '@klamm/protocol'
 import {
   freeRequestBytesPerConnection,
   maxPeerRequestBytesInFlight,
@@ -32,6 +33,16 @@ import { ResponseQueue } from './response-queue.ts'
 
 /** Chunks ready for the socket, length prefix included; undefined when nothing is to be sent. */
 export type ResponseChunks = readonly Uint8Array[] | undefined
+
+/**
+ * Handles one request frame. If the promise rejects, the connection is closed. A Produce frame is
+ * only borrowed. The response may have bytes that `owner` has retained.
+ */
+export type Answer = (
+  connection: Connection,
+  frame: Uint8Array,
+  owner?: BufferOwner,
+) => Promise<ResponseChunks>
 
 /** The identity of the remote end; with SASL it changes on authentication. */
 export interface Identity {
@@ -65,11 +76,9 @@ export interface ConnectionOptions {
    * connections share another.
    */
   readonly meter: RequestMeter
-  /**
-   * Handles one request frame. It is called in arrival order, and its synchronous part completes
-   * before the next frame is processed. If the promise rejects, the connection is closed.
-   */
-  readonly answer: (connection: Connection, frame: Uint8Array) => Promise<ResponseChunks>
+  readonly buffers?: BufferPool | undefined
+  /** Called in arrival order. Its synchronous part completes before the next frame is processed. */
+  readonly answer: Answer
   readonly onClosed: (connection: Connection) => void
 }
 
@@ -180,7 +189,7 @@ export class Connection {
       evict: reason => this.close(reason),
     })
     const isPeer = options.listener === 'peer'
-    this.#frames = new FrameReader()
+    this.#frames = new FrameReader({ buffers: options.buffers })
     this.#maxRequests = isPeer ? maxPeerRequestsInFlight : maxRequestsInFlightPerConnection
     this.#maxRequestBytes = isPeer
       ? maxPeerRequestBytesInFlight
@@ -193,6 +202,7 @@ export class Connection {
       finished: times => options.meter.finished(times, this.remoteAddress),
     })
     this.#stream.handle({
+      buffers: options.buffers,
       room: () => this.#readBuffer(),
       onData: chunk => this.#onData(chunk),
       onDrain: () => this.#onDrain(),
@@ -226,6 +236,7 @@ export class Connection {
 
   /** Sends a frame that answers no request. Only between brokers. */
   post(chunks: readonly Uint8Array[]): void {
+    for (const chunk of chunks) retain(chunk)
     this.#send(chunks)
   }
 
@@ -387,21 +398,26 @@ export class Connection {
     this.#requestsInFlight += 1
     this.#newestRequest = times
     this.#requestBytesInFlight += frame.byteLength
-    const answered = answer(this, frame)
+    // Other requests leave parts of their frames in the broker's state, and are rarely large.
+    if (isToken || frame[0] !== 0 || frame[1] !== Produce.key) keep(frame)
+    const owner = new BufferOwner()
+    const answered = answer(this, frame, owner)
     meter.returned(times)
     requestTurns?.worked(frame.byteLength, times.returnedMs - times.begunMs)
     answered.then(
       chunks => {
         meter.answered(times, frame)
         if (this.#newestRequest === times) this.#newestRequest = undefined
-        this.#finished(frame.byteLength)
-        this.#responses.settle(slot, chunks)
+        const response = this.#isDisconnected ? undefined : chunks
+        if (response !== undefined) for (const chunk of response) retain(chunk)
+        this.#finished(frame, owner)
+        this.#responses.settle(slot, response)
         this.#updateResponseMemory()
         if (this.sasl?.hasFailed === true && this.#newestRequest === undefined) this.#end()
         else this.#processFrames()
       },
       (error: unknown) => {
-        this.#finished(frame.byteLength)
+        this.#finished(frame, owner)
         this.close(error instanceof Error ? error.message : 'unknown failure')
         this.#pauseOrResume()
       },
@@ -416,16 +432,23 @@ export class Connection {
     this.#release()
   }
 
-  #finished(frameBytes: number): void {
+  #finished(frame: Uint8Array, owner: BufferOwner): void {
     this.#requestsInFlight -= 1
-    this.#requestBytesInFlight -= frameBytes
+    this.#requestBytesInFlight -= frame.byteLength
+    release(frame)
+    owner[Symbol.dispose]()
   }
 
+  /** Takes over a reference to each chunk. */
   #send(chunks: readonly Uint8Array[]): void {
-    if (this.#isDisconnected) return
-    this.#markActive()
-    if (this.#unsent !== undefined) this.#unsent.push(chunks)
-    else if (!this.#stream.write(chunks)) this.#mustDrain = true
+    if (!this.#isDisconnected) {
+      this.#markActive()
+      if (this.#unsent !== undefined) {
+        for (const chunk of chunks) keep(chunk)
+        this.#unsent.push(chunks)
+      } else if (!this.#stream.write(chunks)) this.#mustDrain = true
+    }
+    for (const chunk of chunks) release(chunk)
   }
 
   get #isDisconnected(): boolean {
@@ -513,7 +536,7 @@ export class Connection {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#release()
-    this.#responses.discard()
+    for (const chunk of this.#responses.discard()) release(chunk)
     this.#abort.abort(connectionClosed)
     this.#options.onClosed(this)
   }

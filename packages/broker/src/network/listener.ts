@@ -45,6 +45,7 @@ export interface BrokerListenerOptions {
   readonly responseMemory: ConnectionOptions['responseMemory']
   readonly requestTurns: ConnectionOptions['requestTurns']
   readonly meter: ConnectionOptions['meter']
+  readonly buffers?: ConnectionOptions['buffers']
 }
 
 /**
@@ -119,7 +120,7 @@ export class BrokerListener implements AsyncDisposable {
       this.#refuse(stream, 'the client certificate cannot be mapped to a user name', 0)
       return
     }
-    const { kind, name, clock, log, answer, meter } = this.#options
+    const { kind, name, clock, log, answer, meter, buffers } = this.#options
     const { maxFrameBytes, requestMemory, responseMemory, requestTurns } = this.#options
     const connection = new Connection({
       id: this.#options.nextConnectionId(),
@@ -134,6 +135,7 @@ export class BrokerListener implements AsyncDisposable {
       responseMemory,
       requestTurns,
       meter,
+      buffers,
       answer,
       onClosed: closed => this.#forget(closed, host),
     })

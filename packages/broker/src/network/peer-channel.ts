@@ -2,7 +2,7 @@
 // Connects lazily and reconnects after a loss. A peer that stays silent while a response is due is
 // pinged, and disconnected if the ping gets no response.
 
-import { assert, int32At } from '@klamm/base'
+import { assert, type BufferOwner, type BufferPool, giveTo, int32At, release } from '@klamm/base'
 import {
   type ByteStream,
   type Clock,
@@ -36,6 +36,7 @@ import {
 export interface PeerChannelOptions {
   readonly brokerId: number
   readonly network: Network
+  readonly buffers?: BufferPool | undefined
   readonly clock: Clock
   readonly log: Logger
   /** The client id that the peer sees in its logs. */
@@ -53,14 +54,20 @@ export interface PushLane {
 }
 
 export interface PushListener {
-  /** May throw DecodeError, which closes the connection. */
+  /** Borrows the frame. May throw DecodeError, which closes the connection. */
   onFrame(frame: Uint8Array): void
   /** The lane has ended. */
   onLost(): void
 }
 
-interface Waiting {
-  readonly mayAbandon?: boolean
+export interface PeerRequestOptions {
+  /** See `abandonRequests`. */
+  readonly mayAbandon?: boolean | undefined
+  /** If set, the bytes of the response are valid only until it is disposed of. */
+  readonly owner?: BufferOwner | undefined
+}
+
+interface Waiting extends PeerRequestOptions {
   resolve(frame: Uint8Array): void
   reject(error: unknown): void
 }
@@ -97,13 +104,13 @@ export class PeerChannel implements AsyncDisposable {
     version: number,
     body: RequestOf<S>,
     signal: AbortSignal,
-    mayAbandon = false,
+    options: PeerRequestOptions = {},
   ): Promise<ResponseOf<S>> {
     signal.throwIfAborted()
     const stream = this.#stream ?? (await untilAborted(this.#connect(), signal))
     const correlationId = this.#nextCorrelationId()
     const chunks = encodeRequest(schema, version, correlationId, this.#options.clientId, body)
-    const frame = await this.#exchange(stream, correlationId, chunks, signal, mayAbandon)
+    const frame = await this.#exchange(stream, correlationId, chunks, signal, options)
     try {
       return decodeResponse(schema, version, frame).body
     } catch (error) {
@@ -174,7 +181,7 @@ export class PeerChannel implements AsyncDisposable {
     correlationId: number,
     chunks: readonly Uint8Array[],
     signal: AbortSignal,
-    mayAbandon: boolean,
+    { mayAbandon, owner }: PeerRequestOptions,
   ): Promise<Uint8Array> {
     const isBehind = stream.queuedBytes >= maxPeerBytesQueued
     if (isBehind || this.#waiting.size >= maxPeerRequestsInFlight) {
@@ -190,6 +197,7 @@ export class PeerChannel implements AsyncDisposable {
       signal.addEventListener('abort', onAbort, { once: true })
       this.#waiting.set(correlationId, {
         mayAbandon,
+        owner,
         resolve: frame => {
           signal.removeEventListener('abort', onAbort)
           resolve(frame)
@@ -218,7 +226,7 @@ export class PeerChannel implements AsyncDisposable {
   }
 
   async #open(): Promise<ByteStream> {
-    const { network, clock, brokerId } = this.#options
+    const { network, clock, brokerId, buffers } = this.#options
     using deadline = new Deadline(
       clock,
       peerConnectTimeoutMs,
@@ -233,11 +241,15 @@ export class PeerChannel implements AsyncDisposable {
         if (!(error instanceof TimeoutError)) throw error
         throw new NetworkError('timeout', error.message, { cause: error })
       })
-    const frames = new FrameReader({ maxFrameBytes: maxPeerFrameBytes })
+    const frames = new FrameReader({ maxFrameBytes: maxPeerFrameBytes, buffers })
     stream.handle({
+      buffers,
       room: () => frames.room(),
       onData: chunk => this.#onData(stream, frames, chunk),
-      onClose: error => this.#onClose(stream, error),
+      onClose: error => {
+        frames.discard()
+        this.#onClose(stream, error)
+      },
     })
     if (this.#closed.signal.aborted) {
       stream.destroy()
@@ -252,12 +264,7 @@ export class PeerChannel implements AsyncDisposable {
     try {
       frames.push(chunk)
       for (let frame = frames.next(); frame !== undefined; frame = frames.next()) {
-        const correlationId = correlationIdOf(frame)
-        if (correlationId === pushCorrelationId) this.#pushListener?.onFrame(frame)
-        const waiting = this.#waiting.get(correlationId)
-        // `waiting` is undefined if the request was aborted.
-        this.#waiting.delete(correlationId)
-        waiting?.resolve(frame)
+        this.#onFrame(frame)
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
@@ -266,6 +273,21 @@ export class PeerChannel implements AsyncDisposable {
     // Data has arrived, so restart the timeout for an unresponsive peer if responses are still due.
     this.#silentSinceMs = this.#waiting.size > 0 ? this.#options.clock.monotonicMs() : undefined
     this.#isPinged = false
+  }
+
+  #onFrame(frame: Uint8Array): void {
+    try {
+      const correlationId = correlationIdOf(frame)
+      if (correlationId === pushCorrelationId) this.#pushListener?.onFrame(frame)
+      const waiting = this.#waiting.get(correlationId)
+      // The request may have been aborted.
+      if (waiting === undefined) return
+      this.#waiting.delete(correlationId)
+      giveTo(waiting.owner, frame)
+      waiting.resolve(frame)
+    } finally {
+      release(frame)
+    }
   }
 
   #onMalformed(stream: ByteStream, error: DecodeError): void {

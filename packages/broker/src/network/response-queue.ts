@@ -83,10 +83,12 @@ export class ResponseQueue<Request> {
     if (sent > 0) this.#waiting = this.#waiting.slice(sent)
   }
 
-  /** Drops all queued responses after the connection has closed. */
-  discard(): void {
+  /** Drops all queued responses after the connection has closed, and returns their chunks. */
+  discard(): Uint8Array[] {
+    const dropped = this.#waiting.flatMap(({ chunks }) => chunks ?? [])
     this.#waiting = []
     this.#bytes = 0
+    return dropped
   }
 
   #sendAndFinish(request: Request, chunks: readonly Uint8Array[] | undefined): void {

@@ -1,7 +1,7 @@
 // One replica on this broker: its log, the state derived from it, and the state machine of its
 // current role. It executes the state machines' decisions and makes none itself.
 
-import { assert } from '@klamm/base'
+import { assert, type BufferOwner } from '@klamm/base'
 import { type Clock, type Logger, StorageError } from '@klamm/base/env'
 import type { BatchHeader, RecordError } from '@klamm/protocol'
 import type { ErrorName } from '@klamm/protocol/errors'
@@ -12,7 +12,7 @@ import type { PartitionImage, Tier } from '../metadata/index.ts'
 import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { Appender } from '../storage/disk/disk-space.ts'
-import type { Loaded, LoadMode, LoadRequest, ReadResult } from '../storage/segments/store-api.ts'
+import type { CachedRead, Loaded, ReadRequest, ReadResult } from '../storage/segments/store-api.ts'
 import type { BackupHooks, LogPin } from './backup-hooks.ts'
 import type { IsrProposal } from './core/isr-state.ts'
 import { PartitionFollower } from './core/partition-follower.ts'
@@ -344,12 +344,29 @@ export class Partition {
   }
 
   /** Like `PartitionLog.loaded`. As with `RemoteLog.blockAt`, a load wakes the subscribers. */
-  loaded(request: LoadRequest, mode: LoadMode = 'ahead'): Loaded {
+  loaded(request: ReadRequest): Loaded {
+    return this.log.loaded(request, this.#wakeSubscribers)
+  }
+
+  get #wakeSubscribers(): () => void {
     this.#onLoad ??= () => {
       wake(this.#followersWaiting)
       wake(this.#consumersWaiting)
     }
-    return this.log.loaded(request, mode, this.#onLoad)
+    return this.#onLoad
+  }
+
+  /** Like `read`, for `PartitionLog.readCached`. By default, a load wakes the subscribers. */
+  readCached(
+    request: ReadRequest,
+    owner: BufferOwner,
+    onLoad: () => void = this.#wakeSubscribers,
+  ): CachedRead | undefined {
+    try {
+      return this.log.readCached(request, owner, onLoad)
+    } catch (error) {
+      return this.#readFailed(error)
+    }
   }
 
   /**
@@ -365,10 +382,13 @@ export class Partition {
     try {
       return this.log.read(fromOffset, maxBytes, endOffset, minOneBatch)
     } catch (error) {
-      if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
-      this.corrupted(error)
-      return undefined
+      return this.#readFailed(error)
     }
+  }
+
+  #readFailed(error: unknown): undefined {
+    if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
+    this.corrupted(error)
   }
 
   /** Takes the replica offline, because its log is damaged. */

@@ -3,12 +3,12 @@
 // durable. That next fetch acknowledges the data to the leader. An in-sync replica that gets data
 // is handed to the `PushReceiver`, and comes back only if something unusual happens.
 
-import { assert, zeroUuid } from '@klamm/base'
+import { assert, BufferOwner, zeroUuid } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { Deadline, NetworkError, Notifier, TaskScope, TimeoutError } from '@klamm/base/env'
 import { DecodeError, errorNameOf, Fetch, type FetchResponse } from '@klamm/protocol'
 import { heartbeatMs, wantedWaitMs } from '../fetch/core/fetch-wait.ts'
-import type { ReplicationThrottle } from '../fetch/fetch-reader.ts'
+import type { ReplicationThrottle } from '../fetch/fetch-types.ts'
 import { diskFullFetchBytes } from '../limits.ts'
 import type { PeerChannel } from '../network/peer-channel.ts'
 import type { FetchedPartition, PartitionFollower } from '../partition/core/partition-follower.ts'
@@ -233,6 +233,7 @@ export class Fetcher implements AsyncDisposable {
     const quietMs = clock.monotonicMs() - this.#lastActivityMs
     const counts = { asked: this.#planner.sentCount, followed: this.size - this.#pushes.size }
     const maxWaitMs = request.hasMore ? 0 : wantedWaitMs(counts, quietMs)
+    using owner = new BufferOwner()
     let response: FetchResponse
     try {
       using deadline = new Deadline(
@@ -243,7 +244,7 @@ export class Fetcher implements AsyncDisposable {
       )
       const body = this.#request(request, maxWaitMs)
       this.#mayBeWaitingAtLeader = true
-      response = await channel.request(Fetch, fetchVersion, body, deadline.signal)
+      response = await channel.request(Fetch, fetchVersion, body, deadline.signal, { owner })
     } catch (error) {
       if (signal.aborted) return
       // An unreachable leader is normal. Any other error is rethrown and reaches `onFailure`.

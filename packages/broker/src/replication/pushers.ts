@@ -1,7 +1,7 @@
 // The leader's side of push replication: for each follower's connection, it sends what all
 // partitions have appended in one frame, and counts acknowledgements as fetches.
 
-import { assert } from '@klamm/base'
+import { assert, BufferOwner } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
 import { DecodeError } from '@klamm/protocol'
 import type { Connection } from '../network/connection.ts'
@@ -95,6 +95,8 @@ export class Pusher {
   readonly #session = { lastFetchMs: Number.NEGATIVE_INFINITY, responseCount: 0 }
   #brokerEpoch = -1
   #outgoing: OutgoingPush[] = []
+  /** Has the batches of `#outgoing`. */
+  readonly #owner = new BufferOwner()
   #windowBytes = 0
   #unacknowledgedBytes = 0
   #isScheduled = false
@@ -220,6 +222,7 @@ export class Pusher {
       for (const stream of this.#unconfirmed) this.#sendHighWatermark(stream)
       this.#connection.post(encodePushes(this.#outgoing))
       this.#outgoing = []
+      this.#owner[Symbol.dispose]()
     } catch (error) {
       this.#options.onFailure(error)
     }
@@ -239,21 +242,12 @@ export class Pusher {
     }
     const room = this.#windowBytes - this.#unacknowledgedBytes
     const maxBytes = Math.min(room, this.#options.partitionMaxBytes)
-    const fromOffset = position.nextOffset
-    const loaded = partition.loaded({
-      fromOffset,
-      maxBytes,
-      endOffset: logEndOffset,
-      atLeastOne: true,
-    })
-    // The load wakes the stream.
-    if (loaded.endOffset <= fromOffset) return
-    const read = partition.read(
-      fromOffset,
-      maxBytes,
-      Math.min(logEndOffset, loaded.endOffset),
-      true,
+    const read = partition.readCached(
+      { fromOffset: position.nextOffset, maxBytes, endOffset: logEndOffset, atLeastOne: true },
+      this.#owner,
     )
+    // The load wakes the stream.
+    if (read?.sizeBytes === 0 && read.stop === 'disk') return
     if (read === undefined || read.sizeBytes === 0) {
       this.#end(stream)
       return

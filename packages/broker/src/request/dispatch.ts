@@ -1,7 +1,7 @@
 // Dispatches a request frame: decodes it, runs its handler or forwards it to the controller, and
 // encodes the response. This is the one place where request failures are classified.
 
-import { assert, concatBytes, putInt32, totalBytes } from '@klamm/base'
+import { assert, type BufferOwner, concatBytes, keep, putInt32, totalBytes } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
 import {
   type ApiSchema,
@@ -111,8 +111,8 @@ export class Dispatch<Services> {
     for (const handler of options.handlers) this.#byKey.set(handler.schema.key, handler)
   }
 
-  /** Handles one request frame. If the promise rejects, the connection must be closed. */
-  answer(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
+  /** See `Answer`. */
+  answer(connection: Connection, frame: Uint8Array, owner?: BufferOwner): Promise<ResponseChunks> {
     if (connection.listener === 'peer' && apiKeyOf(frame) === raftMessageKey) {
       this.#options.onPeerMessage(frame)
       return Promise.resolve(undefined)
@@ -133,9 +133,11 @@ export class Dispatch<Services> {
     // The synchronous part of the handling runs now; an exception becomes a rejected promise.
     try {
       if (interception?.interceptor.isActive === true && connection.listener === 'client') {
+        // A fault can run the request after its response.
+        keep(frame)
         return this.#intercept(interception, connection, frame)
       }
-      return this.#dispatch(connection, frame)
+      return this.#dispatch(connection, frame, owner)
     } catch (error) {
       return Promise.reject(error)
     }
@@ -246,7 +248,7 @@ export class Dispatch<Services> {
         frame,
         schema: isServed ? handler.schema : undefined,
         lookup,
-        run: (part, injectedError) => this.#dispatch(connection, part, injectedError),
+        run: (part, injectedError) => this.#dispatch(connection, part, undefined, injectedError),
         refuse: (part, error) => this.#errorResponse(connection, part, error),
       }),
     )
@@ -265,7 +267,12 @@ export class Dispatch<Services> {
     return this.#encode(schema, context, response)
   }
 
-  #contextOf(connection: Connection, header: RequestHeader, frame: Uint8Array): RequestContext {
+  #contextOf(
+    connection: Connection,
+    header: RequestHeader,
+    frame: Uint8Array,
+    owner?: BufferOwner,
+  ): RequestContext {
     const { apiVersion, correlationId, clientId } = header
     const { listener, listenerName, sasl, principal, remoteAddress, signal } = connection
     return {
@@ -283,12 +290,14 @@ export class Dispatch<Services> {
       account: listener === 'client' ? this.#options.accountOf(principal, clientId) : undefined,
       signal,
       connection,
+      owner,
     }
   }
 
   #dispatch(
     connection: Connection,
     frame: Uint8Array,
+    owner: BufferOwner | undefined,
     injectedError?: InjectedError,
   ): Promise<ResponseChunks> {
     const header = peekRequestHeader(frame)
@@ -310,7 +319,7 @@ export class Dispatch<Services> {
     if (mayWait && injectedError === undefined && this.#options.pendingMetadata.isWorthWaiting) {
       return this.#handleWhenApplied(connection, handler, header, frame)
     }
-    const context = this.#contextOf(connection, header, frame)
+    const context = this.#contextOf(connection, header, frame, owner)
     if (handler.runsOn === 'controller' && !this.#options.isController()) {
       // Inter-broker requests are not forwarded: brokers find the controller themselves.
       if (connection.listener === 'peer') {

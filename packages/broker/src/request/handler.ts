@@ -1,6 +1,6 @@
 // The interface of an API handler, and the request context that it receives.
 
-import { assert } from '@klamm/base'
+import { assert, type BufferOwner } from '@klamm/base'
 import type { ApiSchema, ErrorName, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { Connection } from '../network/connection.ts'
 import type { ListenerKind } from '../network/listener-kind.ts'
@@ -37,6 +37,8 @@ export interface RequestContext {
   readonly signal: AbortSignal
   /** Undefined if the request did not arrive on a connection of its own client. */
   readonly connection?: Pick<Connection, 'stopOrdering' | 'keepAlive' | 'software'> | undefined
+  /** Retains the buffers of the response until the connection has it. */
+  readonly owner?: BufferOwner | undefined
   /** Set only by fault injection, and only for the APIs that have sessions. */
   readonly injectedError?: InjectedError
 }

@@ -1,8 +1,8 @@
 // Keeps clients away from a broker that does not hold the lease of its backup (LEASE-1).
 
 import { errorCodes } from '@klamm/protocol'
-import type { Connection, ResponseChunks } from '../network/connection.ts'
-import { isForRecovery, notReadyResponse, type StartGateOptions } from './start-gate.ts'
+import type { Answer, Connection, ResponseChunks } from '../network/connection.ts'
+import { isForRecovery, notReadyResponse } from './start-gate.ts'
 
 /** After `paused` the broker may serve again. After `handedOver`, another instance serves. */
 export type Refusal = 'paused' | 'handedOver'
@@ -20,8 +20,6 @@ export interface ServingLease {
   readonly refusal: Refusal | undefined
 }
 
-type Answer = StartGateOptions['answer']
-
 /** The error codes of ApiVersions with which Klamm's client is told. */
 const codes = { paused: errorCodes.FENCED_LEADER_EPOCH, handedOver: errorCodes.STALE_BROKER_EPOCH }
 
@@ -31,14 +29,14 @@ export function whileLeased(lease: ServingLease | undefined, answer: Answer): An
     if (response === undefined) connection.reset('the broker does not hold the lease of its backup')
     return response
   }
-  return async (connection, frame) => {
-    if (connection.listener === 'peer') return await answer(connection, frame)
+  return async (connection, frame, owner) => {
+    if (connection.listener === 'peer') return await answer(connection, frame, owner)
     const { refusal } = lease
     // A broker that restarts without a quorum never gets the lease.
     if (refusal !== undefined && lease.isShared && isForRecovery(frame))
       return await answer(connection, frame)
     if (refusal !== undefined) return refuse(connection, notReadyResponse(frame, codes[refusal]))
-    const response = await answer(connection, frame)
+    const response = await answer(connection, frame, owner)
     // The process may have been frozen since the request began.
     return lease.isValid ? response : refuse(connection, undefined)
   }

@@ -2,6 +2,7 @@
 // (docs/internals/design/controller.md#starting-a-broker). Kafka opens its ports only then. Klamm
 // binds them earlier, so it resets the connections instead.
 
+import type { BufferOwner } from '@klamm/base'
 import { type Clock, Notifier } from '@klamm/base/env'
 import {
   ApiVersions,
@@ -14,7 +15,7 @@ import {
 } from '@klamm/protocol'
 import type { MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
-import type { Connection, ResponseChunks } from '../network/connection.ts'
+import type { Answer, Connection, ResponseChunks } from '../network/connection.ts'
 import { owner } from '../security/principal.ts'
 import { buildApiVersionsResponse } from './advertised-versions.ts'
 
@@ -31,7 +32,7 @@ export interface StartGateOptions {
   readonly publishedEpoch: () => number
   /** Whether `answer` may suspend a connection, which only stops requests that have not begun. */
   readonly keepsOrder: () => boolean
-  readonly answer: (connection: Connection, frame: Uint8Array) => Promise<ResponseChunks>
+  readonly answer: Answer
 }
 
 export class StartGate implements MetadataPublisher {
@@ -65,9 +66,15 @@ export class StartGate implements MetadataPublisher {
     if (!this.#isOpen) await this.#opened.wait(undefined, signal)
   }
 
-  answer(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
+  answer(
+    connection: Connection,
+    frame: Uint8Array,
+    buffers?: BufferOwner,
+  ): Promise<ResponseChunks> {
     const mayPass = this.#isOpen || connection.listener === 'peer'
-    return mayPass ? this.#options.answer(connection, frame) : this.#hold(connection, frame)
+    return mayPass
+      ? this.#options.answer(connection, frame, buffers)
+      : this.#hold(connection, frame)
   }
 
   async #hold(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {

@@ -94,12 +94,12 @@ export class BrokerListeners implements AsyncDisposable {
    */
   async open(answer: ConnectionOptions['answer']): Promise<void> {
     const { env, brokerId, layers, memory } = this.#options
-    const { clock, log } = env
+    const { clock, log, buffers } = env
     const nextConnectionId = (): number => {
       this.#connectionCount += 1
       return this.#connectionCount
     }
-    const common = { clock, log, answer, nextConnectionId }
+    const common = { clock, log, buffers, answer, nextConnectionId }
     this.#peers = await BrokerListener.open({
       ...common,
       kind: 'peer',

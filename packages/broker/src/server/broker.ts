@@ -92,7 +92,7 @@ export async function openBroker(env: Env, given: BrokerOptions): Promise<Broker
   )
   const storeSizes = {
     cacheBytes: limits.tailCache,
-    readCacheBytes: limits.readCache,
+    readAheadBytes: limits.readAhead,
     readThreads: limits.readThreads,
     indexCacheBytes: limits.indexCache,
     ...options.storeSizes,
@@ -206,10 +206,10 @@ export class Broker implements AsyncDisposable {
     this.#components.disk.start()
     this.#running.use(this.#components.listeners)
     const peerMonitor = this.#running.use(this.#components.peerMonitor)
-    await this.#components.listeners.open((connection, frame) =>
+    await this.#components.listeners.open((connection, frame, owner) =>
       peerMonitor.isStuck && connection.listener === 'client'
         ? Promise.reject(new CloseConnection('the disk does not respond'))
-        : this.#components.startGate.answer(connection, frame),
+        : this.#components.startGate.answer(connection, frame, owner),
     )
     const { schemaRegistry } = this.#components
     if (schemaRegistry !== undefined) {

@@ -3,7 +3,7 @@
 
 import type { Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol'
-import type { ReadMemory } from '../fetch/fetch-reader.ts'
+import type { ReadMemory } from '../fetch/fetch-types.ts'
 import type { PartitionImage } from '../metadata/index.ts'
 import type { PartitionLookup } from '../partition/lookup.ts'
 import type { Partition } from '../partition/partition.ts'

@@ -8,7 +8,7 @@ import {
   maxAcknowledgementStackBytes,
 } from '@klamm/protocol'
 import { shareBrokerConfig } from '../config/share-group-config.ts'
-import type { ReadMemory } from '../fetch/fetch-reader.ts'
+import type { ReadMemory } from '../fetch/fetch-types.ts'
 import { shareGroupsEnabled } from '../metadata/index.ts'
 import {
   type AcknowledgementBatch,

@@ -155,6 +155,7 @@ export class BrokerStores implements AsyncDisposable {
     const diskThrottle = new DiskThrottle(clock)
     const segments = await openSegmentStore(storage, {
       ...options.storeSizes,
+      buffers: env.buffers,
       log,
       clock,
       onFailure,

@@ -2,6 +2,7 @@
 // by delaying its traffic. Streams are not wrapped until the first fault is injected, so there is
 // no overhead before then.
 
+import { keep } from '@klamm/base'
 import type {
   Address,
   ByteStream,
@@ -178,7 +179,10 @@ class DelayedStream implements ByteStream {
 
   write(chunks: readonly Uint8Array[]): boolean {
     let bytes = 0
-    for (const chunk of chunks) bytes += chunk.length
+    for (const chunk of chunks) {
+      bytes += chunk.length
+      keep(chunk)
+    }
     this.#heldBytes += bytes
     let hasRoom = true
     this.#outgoing.put(() => {

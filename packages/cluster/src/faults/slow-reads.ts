@@ -23,17 +23,15 @@ export class SlowReads {
   of({ reads }: StorageEngine): () => DiskReads | undefined {
     const slow: DiskReads = {
       waits: reads?.waits ?? { count: 0, totalMs: 0 },
-      uncachedLoads: 0,
       isUncached: true,
-      load: async (name, parts) => {
-        // Without bytes, the broker reads them synchronously afterwards.
-        const bytes = await reads?.load(name, parts)
+      copy: (part, target, mayWait) => (mayWait && reads?.copy(part, target, true)) || 'unknown',
+      load: async parts => {
+        await reads?.load(parts)
         const startMs = this.#clock.monotonicMs()
         for (let leftMs = this.#delayMs; leftMs > 0; ) {
           await this.#changed.wait(Math.ceil(leftMs))
           leftMs = startMs + this.#delayMs - this.#clock.monotonicMs()
         }
-        return bytes
       },
     }
     return () => (this.#delayMs > 0 ? slow : reads)

@@ -61,13 +61,6 @@ function semiSpaceMiB(placement: MemoryPlacement): number {
   return 2 ** Math.floor(Math.log2(totalBytesOf(placement, containerBytes()) / mebibyte / 48))
 }
 
-/** The size at which the young generation of a process with such a broker stops growing. */
-export function youngGenerationBytes(placement: MemoryPlacement): number {
-  // It can double more than once between two checks, for which a small budget has no room.
-  const hasRoom = semiSpaceMiB(placement) > maxSemiSpaceMiB.process
-  return hasRoom ? 2 * maxSemiSpaceMiB.process * mebibyte : 0
-}
-
 /** The options of the worker thread that runs such a broker. */
 export function threadLimits(placement: MemoryPlacement): Pick<WorkerOptions, 'resourceLimits'> {
   // V8 takes a third of this limit for each half.

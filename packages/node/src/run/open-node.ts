@@ -12,6 +12,7 @@ import {
 import {
   createLogger,
   keepMemory,
+  nodeBufferPool,
   nodeClock,
   SocketNetwork,
   systemRandom,
@@ -40,7 +41,7 @@ import { fullDiskAdvice } from '../directory/full-disk.ts'
 import { placeOf } from '../directory/place.ts'
 import { expiryNotices, type LoadedCertificates } from '../security/tls/expiry.ts'
 import { listenError } from './listen-error.ts'
-import { memoryBudget, thisMachine, youngGenerationBytes } from './memory-budget.ts'
+import { memoryBudget, thisMachine } from './memory-budget.ts'
 import type { NodeOptions } from './node-options.ts'
 
 /** The networks over which a broker is reached, apart from its client listeners. */
@@ -116,10 +117,13 @@ async function open(
     backup && (await import('../objects/open-object-store.ts')).openObjectStore(backup)
   const openOwn = (): Promise<StorageEngine> => openStorage(options, log, options.memory.mode)
   const engine = storage ?? (await retryWhileLocked(openOwn, lockTimeoutMs))
+  const limits = memoryLimits(memory)
+  const buffers = nodeBufferPool(limits.spareBufferBytes)
   const broker = await openBroker(
     {
       clock,
       cpuMs: threadCpuMs,
+      buffers,
       random: systemRandom(),
       secrets: systemSecrets(),
       network: new SocketNetwork(),
@@ -156,9 +160,7 @@ async function open(
     },
   )
   if (dataDirectory !== undefined) await clearFirstStartMarker(dataDirectory)
-  if (options.memory.mode !== 'inline') {
-    keepMemory({ ...memoryLimits(memory), youngBytes: youngGenerationBytes(options.memory) })
-  }
+  if (options.memory.mode !== 'inline') keepMemory(limits, buffers)
   return broker
 }
 

@@ -64,15 +64,26 @@ const noRead: ReadStep = { kind: 'nothing' }
  */
 export class ReadPlan {
   readonly #options: ReadPlanOptions
+  #maxBytes: number
   #readBytes = 0
   #mustRespond = false
 
   constructor(options: ReadPlanOptions) {
     this.#options = options
+    this.#maxBytes = options.maxBytes
   }
 
   get remainingBytes(): number {
-    return Math.max(0, this.#options.maxBytes - this.#readBytes)
+    return Math.max(0, this.#maxBytes - this.#readBytes)
+  }
+
+  get readBytes(): number {
+    return this.#readBytes
+  }
+
+  /** Lowers the limit, so that at most `bytes` more are read. */
+  limitTo(bytes: number): void {
+    this.#maxBytes = Math.min(this.#maxBytes, this.#readBytes + bytes)
   }
 
   /** Whether the response is ready: it has enough bytes, or must be sent immediately. */
@@ -102,14 +113,21 @@ export class ReadPlan {
     if (fetchOffset >= endOffset) return noRead
     const maxBytes = Math.min(Math.max(0, request.partitionMaxBytes), this.remainingBytes)
     const atLeastOne = this.#readBytes === 0
-    if (maxBytes === 0 && !atLeastOne) return noRead
+    if (maxBytes === 0 && !atLeastOne) {
+      this.#mustRespond = true
+      return noRead
+    }
     return { kind: 'read', fromOffset: fetchOffset, endOffset, maxBytes, atLeastOne }
   }
 
-  /** Reports how many bytes the caller read for the partition that it last passed to `next`. */
-  read(sizeInBytes: number): void {
+  /**
+   * Reports how many bytes the caller read for the partition that it last passed to `next`, and
+   * whether that has more. Waiting cannot add to such a read, so `minBytes` no longer applies.
+   */
+  read(sizeInBytes: number, hasMore = false): void {
     assert(sizeInBytes >= 0, 'the number of bytes read must not be negative')
     this.#readBytes += sizeInBytes
+    if (hasMore && this.#readBytes > 0) this.#mustRespond = true
   }
 }
 

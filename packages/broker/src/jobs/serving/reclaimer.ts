@@ -177,8 +177,8 @@ export class Reclaimer {
     const { partition } = this.#options
     if (!partition.log.allowance.isCold) return Number.POSITIVE_INFINITY
     const request = loadFrom(partition, this.#cleaner.offset, 4 * partLength)
-    const { endOffset, waitsFor } = partition.log.loaded(request, 'ahead', this.#onLoad)
-    return waitsFor === undefined ? Number.POSITIVE_INFINITY : endOffset
+    const { endOffset, isWhole } = partition.log.loaded(request, this.#onLoad)
+    return isWhole ? Number.POSITIVE_INFINITY : endOffset
   }
 
   readonly #onLoad = (): void => this.#options.callAt(0)

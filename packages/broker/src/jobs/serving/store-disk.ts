@@ -17,8 +17,6 @@ export function storeDisk(partition: Partition, wake: () => void, onLoad: () => 
       wake()
       return false
     },
-    isLoaded: (offset, isNeededNow) =>
-      log.loaded(loadFrom(partition, offset, 0), isNeededNow ? 'next' : 'spare', onLoad)
-        .waitsFor === undefined,
+    isLoaded: offset => log.loaded(loadFrom(partition, offset, 0), onLoad).isWhole,
   }
 }

@@ -59,7 +59,7 @@ export function isDataLoaded(
   if (disk?.isCold !== true) return true
   const isLoaded = (each: number): boolean => {
     const reference = referenceIn(rows.get(payloadKey(each)) ?? '')
-    return reference === undefined || disk.isLoaded(reference.offset, each === number)
+    return reference === undefined || disk.isLoaded(reference.offset)
   }
   if (isLoaded(number)) return true
   for (const each of following(jobsLoadedAhead)) if (disk.mayRead()) isLoaded(each)

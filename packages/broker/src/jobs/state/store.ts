@@ -150,7 +150,7 @@ export interface StoreDisk {
   /** Whether this turn may look up more rows. Work that a client awaits stops later. */
   mayRead(isAwaited?: boolean): boolean
   /** Whether `dataAt` would not wait. Otherwise this starts to load the record. */
-  isLoaded(offset: number, isNeededNow: boolean): boolean
+  isLoaded(offset: number): boolean
 }
 
 export interface Store extends Omit<StoreOptions, 'rules'> {

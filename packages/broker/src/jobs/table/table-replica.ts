@@ -161,7 +161,7 @@ export class TableReplica {
     for (const run of runs) {
       this.#nextOffset = run.offset
       const request = loadFrom(this.#partition, run.offset, run.bytes)
-      const loaded = onLoad && log.loaded(request, runs.length === 1 ? 'ahead' : 'next', onLoad)
+      const loaded = onLoad && log.loaded(request, onLoad)
       for (const batch of batchesFrom(this.#partition, run.offset, run.bytes, loaded?.endOffset)) {
         if (appliedBytes > 0 && !log.allowance.mayRead()) return appliedBytes
         const header = readBatchHeader(batch)
@@ -169,8 +169,9 @@ export class TableReplica {
         this.#nextOffset = lastOffsetOf(header) + 1
         appliedBytes += batch.length
       }
-      this.isLoading = loaded?.waitsFor !== undefined
-      if (this.isLoading) return appliedBytes
+      if (loaded?.isWhole !== false) continue
+      this.isLoading = loaded.endOffset <= run.offset
+      return appliedBytes
     }
     this.#nextOffset = endOffset
     return bytes

@@ -136,11 +136,10 @@ export function appendTo(log: ReplicaLog, leaderEpoch: number, batch: TestBatch 
 
 /** Makes every later read of the log fail with a corruption error. */
 export function damage({ partition }: Pick<Replica, 'partition'>): void {
-  Object.assign(partition.log, {
-    read() {
-      throw new StorageError('corrupt', 'a test says so')
-    },
-  })
+  const read = (): never => {
+    throw new StorageError('corrupt', 'a test says so')
+  }
+  Object.assign(partition.log, { read, readCached: read })
 }
 
 /** Simulates a fetch by follower 2, which confirms that all earlier offsets are durable there. */

@@ -42,6 +42,7 @@ export function createPeerChannels(context: WiringContext): PeerChannels {
   const { env, options, later, onFailure } = context
   return new PeerChannels({
     network: env.peers,
+    buffers: env.buffers,
     clock: env.clock,
     log: env.log,
     clientId: `broker-${options.brokerId}`,
@@ -68,5 +69,5 @@ export function brokerSender({ options, later }: WiringContext, peers: PeerChann
   return (brokerId, schema, version, request, signal) =>
     brokerId === options.brokerId
       ? untilAborted(later.dispatch.call(schema, version, request, signal), signal)
-      : peers.to(brokerId).request(schema, version, request, signal, true)
+      : peers.to(brokerId).request(schema, version, request, signal, { mayAbandon: true })
 }

@@ -100,8 +100,8 @@ export function createStartGate({ env, options, later }: WiringContext): StartGa
     brokerId: options.brokerId,
     publishedEpoch: () => later.partitions.brokerEpoch,
     keepsOrder: () => options.interceptor?.isActive === true,
-    answer: whileLeased(options.lease, (connection, frame) =>
-      later.dispatch.answer(connection, frame),
+    answer: whileLeased(options.lease, (connection, frame, owner) =>
+      later.dispatch.answer(connection, frame, owner),
     ),
   })
 }

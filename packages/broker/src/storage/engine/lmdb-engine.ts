@@ -24,9 +24,9 @@ import { JournaledEnvironment } from './journaled-environment.ts'
 import { type JournalSizes, Journals } from './journals.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
 import { LmdbFile } from './lmdb-file.ts'
+import { LmdbReads } from './lmdb-reads.ts'
 import { hasLostTail } from './lost-tail.ts'
 import { OpenFiles } from './open-files.ts'
-import { ReadThreads } from './read-threads.ts'
 import type { FlushPoint } from './unsynced-marker.ts'
 
 export interface LmdbEngineOptions {
@@ -64,7 +64,7 @@ export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
 class Engine implements StorageEngine {
   readonly durability: Durability
   readonly deviceBytes: number | undefined
-  readonly reads = new ReadThreads(name => this.#directory.environmentPath(name))
+  readonly reads: LmdbReads
   readonly #directory: DataDirectory
   readonly #disk: DiskThreads
   readonly #log: Logger
@@ -92,6 +92,11 @@ class Engine implements StorageEngine {
     this.#log = log
     this.#clock = clock
     this.#files = new OpenFiles(options.maxOpenFiles)
+    this.reads = new LmdbReads({
+      pathOf: name => this.#directory.environmentPath(name),
+      find: name => this.#open.get(name),
+      files: this.#files,
+    })
     this.#direct = durability === 'os' ? new DirectCommits(clock) : undefined
     using stack = new DisposableStack()
     // First, so that the thread starts while the directory recovers.
@@ -112,6 +117,7 @@ class Engine implements StorageEngine {
     this.#ensureOpen()
     assert(/^[a-z0-9-]{1,64}$/.test(name), 'a database name must match [a-z0-9-]{1,64}', () => name)
     assert(!this.#open.has(name), 'the database is already open', () => name)
+    this.reads.forget(name)
     const isAppendOnly = options.appendOnly === true
     const path = this.#directory.environmentPath(name)
     const leftOver = isAppendOnly && this.#directory.exists(name) ? readJournals(path) : undefined
@@ -182,7 +188,8 @@ class Engine implements StorageEngine {
     this.#ensureOpen()
     assert(!this.#open.has(name), 'cannot drop a database that is open', () => name)
     try {
-      for (const read of this.reads.running(name)) await read
+      for (const read of this.reads.running) await read
+      this.reads.forget(name)
       const isReusable = this.#reusable.delete(name)
       await this.#directory.drop(name, reason ?? (isReusable ? 'reusable' : undefined))
     } catch (error) {
@@ -238,7 +245,8 @@ class Engine implements StorageEngine {
     this.#isClosed = true
     using _disk = this.#disk
     await Promise.all([...this.#open.values()].map(environment => environment.close()))
-    for (const read of this.reads.running()) await read
+    for (const read of this.reads.running) await read
+    this.reads.forget()
     await this.#directory.close(!this.#hasFailed)
   }
 

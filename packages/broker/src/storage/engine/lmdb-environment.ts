@@ -1,7 +1,7 @@
 // One LMDB environment of a storage engine. It reads on the event loop, and LMDB writes in a disk
 // thread.
 
-import { assert, totalBytes } from '@klamm/base'
+import { assert, pin, totalBytes, unpin } from '@klamm/base'
 import { type Environment, type Logger, type Put, StorageError } from '@klamm/base/env'
 import { freeBytes } from '../disk/disk-files.ts'
 import type { DirectCommits } from './direct-commits.ts'
@@ -118,7 +118,7 @@ export interface LmdbEnvironmentOptions {
 /** Storage commits that share one LMDB transaction. */
 interface Group extends PromiseWithResolvers<void> {
   readonly commits: Uint8Array[]
-  /** The values that `commits` point to. They must stay alive until the transaction has ended. */
+  /** The values that `commits` point to. They are pinned until the transaction has ended. */
   readonly values: Uint8Array[]
 }
 
@@ -265,6 +265,8 @@ export class LmdbEnvironment implements Environment {
     this.#use()
     const paused = this.#paused
     if (paused === undefined && this.#tryDirectCommit(puts, () => this.#apply([commit]))) return
+    // A disk thread reads the values by their addresses.
+    for (const value of values) pin(value)
     const enqueue = (): Promise<void> => this.#enqueue(commit, values)
     await this.#awaitCommit(
       paused === undefined
@@ -310,6 +312,7 @@ export class LmdbEnvironment implements Environment {
       } catch (error) {
         group.reject(this.fail(error))
       }
+      for (const value of group.values) unpin(value)
     }
     this.#writing = undefined
   }

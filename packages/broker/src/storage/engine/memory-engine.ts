@@ -165,7 +165,7 @@ class MemoryEnvironment implements Environment {
 
   #apply({ key, value }: Put): void {
     if (value === null) this.#remove(key)
-    else this.#set(key.slice(), value instanceof Uint8Array ? value.slice() : concatBytes(value))
+    else this.#set(key.slice(), concatBytes(value instanceof Uint8Array ? [value] : value))
   }
 
   /**

@@ -3,34 +3,44 @@
 
 import { closeSync, fstatSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import type { CopyResult } from '@klamm/base/env'
 import { elapsedMs } from '@klamm/base/real-time'
 import { Damage } from './damage.ts'
+import { pageCache, pageCacheIfOpen } from './page-cache.ts'
 
 /** The reads of this thread that have waited for the disk. */
 export const readWaits = { count: 0, totalMs: 0 }
 
-/** The page cache serves a read in less than this, and a disk that does too delays nobody. */
-const quick = { ms: 0.1, bytesPerMs: 1024 * 1024 }
-/** The blocks that the process had read from a disk at the last slow read or opened file. */
-let blocksRead = 0
+/** Where the kernel is not asked, a read that takes longer than this counts as a wait. */
+const quick = { ms: 0.25, bytesPerMs: 512 * 1024 }
 
-function noteRead(bytes: number, ms: number): void {
-  if (ms < quick.ms + bytes / quick.bytesPerMs) return
-  // A thread that has lost its CPU is slow too. Linux can tell that nothing came from a disk.
-  const before = blocksRead
-  blocksRead = process.platform === 'linux' ? process.resourceUsage().fsRead : before + 1
-  if (blocksRead === before) return
-  readWaits.count += 1
-  readWaits.totalMs += ms
+/** Thrown through the readers of a tree, which keep no half-read page. */
+const refused = new Error('the read would wait for the disk')
+/** Set while `withoutWaiting` runs, to its result if a read is refused. */
+let refusal: CopyResult | undefined
+
+/** Runs `read`, but ends it at the first read of a file that the page cache may not serve. */
+export function withoutWaiting(read: () => CopyResult): CopyResult {
+  refusal = 'unknown'
+  try {
+    return read()
+  } catch (error) {
+    if (error === refused) return refusal
+    throw error
+  } finally {
+    refusal = undefined
+  }
 }
 
 export class ReadableFile implements Disposable {
   readonly #path: string
   readonly descriptor: number
+  #readsAhead = true
+  /** False once the file system has refused to tell what is cached. */
+  #canAsk = true
 
   constructor(path: string) {
     this.#path = path
-    if (process.platform === 'linux') blocksRead = process.resourceUsage().fsRead
     this.descriptor = openSync(path, 'r')
   }
 
@@ -58,14 +68,37 @@ export class ReadableFile implements Disposable {
   }
 
   #read(position: number, target: Uint8Array): boolean {
-    for (let done = 0; done < target.length; ) {
-      const startMs = elapsedMs()
+    const cached = this.#readCached(position, target)
+    if (cached === 'copied') return true
+    if (refusal !== undefined) {
+      refusal = cached
+      throw refused
+    }
+    const startMs = elapsedMs()
+    let done = 0
+    while (done < target.length) {
       const count = readSync(this.descriptor, target, done, target.length - done, position + done)
-      noteRead(count, elapsedMs() - startMs)
-      if (count === 0) return false
+      if (count === 0) break
       done += count
     }
-    return true
+    const ms = elapsedMs() - startMs
+    if (cached === 'uncached' || ms >= quick.ms + done / quick.bytesPerMs) {
+      readWaits.count += 1
+      readWaits.totalMs += ms
+    }
+    return done === target.length
+  }
+
+  #readCached(position: number, target: Uint8Array): CopyResult {
+    const cache = refusal === undefined ? pageCacheIfOpen() : pageCache()
+    if (cache === undefined || !this.#canAsk) return 'unknown'
+    if (refusal !== undefined && this.#readsAhead) {
+      this.#readsAhead = false
+      cache.turnOffReadAhead(this.descriptor)
+    }
+    const result = cache.read(this.descriptor, position, target)
+    this.#canAsk = result !== 'unknown'
+    return result
   }
 
   [Symbol.dispose](): void {

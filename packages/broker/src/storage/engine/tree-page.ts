@@ -111,7 +111,11 @@ export class TreePage {
   }
 
   child(slot: number): TreePage {
-    return new TreePage(this.#tree, this.#bytes.readUIntLE(this.#node(slot), 6), this, slot)
+    return new TreePage(this.#tree, this.childNumber(slot), this, slot)
+  }
+
+  childNumber(slot: number): number {
+    return this.#bytes.readUIntLE(this.#node(slot), 6)
   }
 
   /** In a leaf, the first node at or after `key`. In a branch, the child that may hold `key`. */

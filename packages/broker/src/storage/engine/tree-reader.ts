@@ -37,6 +37,12 @@ class PageRing {
 /** For all files of this thread: 2 MiB with the usual page size. */
 const cached = { branches: new PageRing(384), leaves: new PageRing(128) }
 
+/** The bytes [start, end) of a file. */
+export interface FileRange {
+  readonly start: number
+  readonly end: number
+}
+
 export interface TreeReaderOptions extends Pick<EnvironmentOptions, 'appendOnly' | 'isIntact'> {
   /** The free pages. If given, a damaged reference to an earlier version of a page is noticed. */
   readonly free?: Pick<Set<number>, 'has'> | undefined
@@ -76,14 +82,23 @@ export class TreeReader {
     return true
   }
 
-  /** The bytes of a part if its leaf has them, or else their position in the file. */
-  locate({ key, from, length }: ValuePart): Uint8Array | number | undefined {
+  /** Where the leaf for `key` is. This reads only the branches above it, and the root. */
+  locateLeaf(key: Uint8Array): FileRange | undefined {
+    let page = this.#root ?? this.#readRoot()
+    if (page === undefined || page.isLeaf) return undefined
+    const { root, meta } = this.#tree
+    for (let level = 2; level < root.depth; level++) page = this.#child(page, page.search(key))
+    const start = page.childNumber(page.search(key)) * meta.pageBytes
+    return { start, end: start + meta.pageBytes }
+  }
+
+  /** Where a part is, unless it is missing or in its leaf. */
+  locate({ key, from, length }: Omit<ValuePart, 'name'>): FileRange | undefined {
     const found = this.#find(key)
-    if (found === undefined || from + length > found.leaf.valueBytes(found.slot)) return undefined
-    const { leaf, slot } = found
-    const overflow = leaf.overflow(slot)
-    if (overflow === undefined) return leaf.inlineValue(slot)?.subarray(from, from + length)
-    return overflow.page * this.#tree.meta.pageBytes + pageHeader.bytes + from
+    const overflow = found?.leaf.overflow(found.slot)
+    if (overflow === undefined || length === 0) return undefined
+    const start = overflow.page * this.#tree.meta.pageBytes + pageHeader.bytes + from
+    return { start, end: start + length }
   }
 
   /** Yields the entries in [from, to). */

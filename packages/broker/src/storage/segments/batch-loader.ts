@@ -1,68 +1,52 @@
-// Decides which batches and index pages to load, so that a read does not wait for the disk. Loading
-// never changes what a read returns. See docs/internals/design/storage.md#reading-old-records.
+// Reads a log without waiting for the disk, and has a thread load what is missing. Loading never
+// changes what a read returns. See docs/internals/design/storage.md#reading-old-records.
 
+import { type BufferOwner, type BufferPool, present, totalBytes } from '@klamm/base'
+import type { CopyResult, ValuePart } from '@klamm/base/env'
 import type { BatchIndex } from './batch-index.ts'
-import { BlockReader, type BlockReaderOptions } from './block-reader.ts'
-import type { IndexChunk } from './index-chunk.ts'
-import { indexName, pagePart } from './index-file.ts'
+import { loadAt, nextLoad } from './core/load-policy.ts'
+import { pagePart } from './index-file.ts'
 import type { IndexPages } from './index-pages.ts'
-import { LoadQueue } from './load-queue.ts'
-import { Block, LoadedBlocks } from './loaded-blocks.ts'
+import { type Load, LoadQueue, type LoadQueueOptions } from './load-queue.ts'
+import type { LogState } from './log-state.ts'
 import { TurnAllowance } from './read-allowance.ts'
-import { segmentName, sequenceKey } from './segments.ts'
-import type { Loaded, LoadMode, LoadRequest, ReadAllowance, ReadCounts } from './store-api.ts'
+import { type Segments, segmentName, sequenceKey } from './segments.ts'
+import {
+  costPerReadBytes,
+  maxCostBytes,
+  partOf,
+  type Run,
+  runsOf,
+  type Selection,
+  selectBatches,
+} from './select-batches.ts'
+import type { CachedRead, Loaded, ReadAllowance, ReadCounts, ReadRequest } from './store-api.ts'
+import { storedBatches } from './stored-batch.ts'
 
-const mebibyte = 1024 * 1024
-/** A block holds a thread for up to 64 ms on a cloud volume, and is verified in about 1 ms. */
-const blockLimits = { reads: 64, batches: 512, bytes: mebibyte }
-/** With more loads waiting, none is added ahead of its reader, or none at all. */
-const maxQueued = { ahead: 4, slicesAhead: 32, all: 256 }
+/** With this many loads waiting, a reader waits for the oldest instead of adding its own. */
+const maxWaitingLoads = 4_096
+/** `loadLeaves` covers this many keys, which fill several leaves. */
+const keysOfLeaves = 256
 
-const everything: Loaded = { endOffset: Number.POSITIVE_INFINITY }
+const oneByte = new Uint8Array(1)
 
-const ignore = (): void => {}
-
-export interface LoaderOptions extends BlockReaderOptions {
+export interface LoaderOptions extends Omit<LoadQueueOptions, 'maxRunning'> {
+  readonly segments: Segments
   readonly pages: IndexPages
-  readonly readCacheBytes: number | undefined
+  readonly buffers: BufferPool | undefined
+  readonly readAheadBytes: number | undefined
   readonly readThreads: number | undefined
 }
 
-/** A position in a log, and the bytes of the request before it. */
-interface Cursor {
-  offset: number
-  bytes: number
-}
-
-/** `full`: the next batch is not part of the request. `refused`: no load may start now. */
-type Next = Block | IndexChunk | 'cached' | 'full' | 'refused'
-
 export class BatchLoader {
-  readonly blocks: LoadedBlocks
   readonly allowance: ReadAllowance
   readonly #options: LoaderOptions
   readonly #queue: LoadQueue
-  readonly #reader: BlockReader
-  readonly #blockBytes: number
-  readonly #maxLoadBytes: number
-  /** The index pages that are being loaded, with who waits for them. */
-  readonly #pages = new Map<IndexChunk, Set<() => void>>()
-  /**
-   * Loaded pages whose reader has not returned. If one is evicted before that, the reader takes it
-   * from the page cache, because it might lose every further load in the same way.
-   */
-  readonly #awaited = new WeakSet<IndexChunk>()
 
   constructor(options: LoaderOptions) {
-    const { engine, clock, readCacheBytes = 32 * mebibyte, readThreads = 4 } = options
-    const maxRunning = Math.max(1, Math.min(readThreads, Math.floor(readCacheBytes / mebibyte)))
     this.#options = options
-    this.#blockBytes = Math.min(blockLimits.bytes, readCacheBytes / 8)
-    this.#maxLoadBytes = Math.floor(readCacheBytes / 3)
-    this.#queue = new LoadQueue(engine, clock, maxRunning)
-    this.blocks = new LoadedBlocks(readCacheBytes - maxRunning * this.#blockBytes)
-    this.#reader = new BlockReader(options, this.blocks, this.#queue, readCacheBytes)
-    this.allowance = new TurnAllowance(engine, clock)
+    this.#queue = new LoadQueue({ ...options, maxRunning: options.readThreads ?? 4 })
+    this.allowance = new TurnAllowance(options.engine, options.clock)
   }
 
   get counts(): ReadCounts {
@@ -70,204 +54,220 @@ export class BatchLoader {
   }
 
   get isOn(): boolean {
-    const { engine, clock } = this.#options
-    if (this.#options.readThreads === 0) return false
-    return engine.reads !== undefined && clock !== undefined && !this.#reader.isClosed
+    const { engine, clock, readThreads } = this.#options
+    return engine.reads !== undefined && clock !== undefined && readThreads !== 0
   }
 
-  /** See `PartitionLog.loaded`. `cursor` begins at `request.fromOffset`, and ends at the result. */
-  loaded(
-    index: BatchIndex,
-    request: LoadRequest,
-    mode: LoadMode,
-    onLoad: () => void,
-    cursor: Cursor = { offset: request.fromOffset, bytes: 0 },
-  ): Loaded {
-    if (!this.isOn) return everything
-    for (const block of this.blocks.of(index)) {
-      if (!block.isSpent || block.to > cursor.offset) continue
-      this.blocks.markStale(block)
-      this.#reader.leave(block)
+  /** See `PartitionLog.readCached`. */
+  read(log: LogState, request: ReadRequest, owner: BufferOwner, onLoad: () => void): CachedRead {
+    const { segments, buffers } = this.#options
+    const [{ index }, where] = [log, `log ${log.id}`]
+    const selection = this.#select(index, request)
+    let missed: Run | undefined
+    const copy = (run: Run, target: Uint8Array): boolean => {
+      const offset = offsetOf(index, selection, request, run)
+      const result = this.#copyCached(index, offset, partOf(run), target)
+      if (result === 'copied') return true
+      if (this.#mayWait(index, offset, run.first === 0, result)) segments.copy(run, target, where)
+      else missed = run
+      return missed === undefined
     }
-    let isFromDisk = false
-    let next = this.#next(index, request, cursor, mode)
-    while (next === 'cached' || (next instanceof Block && !next.waiting)) {
-      if (next !== 'cached') pass(cursor, next)
-      isFromDisk ||= next !== 'cached' && !next.isRecent
-      next = this.#next(index, request, cursor, mode)
-    }
-    const endOffset = cursor.offset
-    if (next === 'refused') {
-      this.#reader.waiting.add(onLoad)
-      return { endOffset, waitsFor: 'room' }
-    }
-    if (next instanceof Block && next.isRecent) {
-      const last =
-        mode === 'next' ? undefined : this.#loadAhead(index, request, { ...cursor }, true)
-      const { waiting } = last ?? next
-      waiting?.add(onLoad)
-      return { endOffset, waitsFor: 'slices' }
-    }
-    if (next instanceof Block) next.waiting?.add(onLoad)
-    else if (next !== 'full') this.#loadPage(next).add(onLoad)
-    if (loadsAhead(mode) && (isFromDisk || next instanceof Block)) {
-      this.#loadAhead(index, { ...request, maxBytes: 2 * request.maxBytes }, { ...cursor }, false)
-    }
-    return { endOffset, waitsFor: next === 'full' ? undefined : 'disk' }
+    const chunks = storedBatches(segments, index, selection.rows, where, { owner, buffers, copy })
+    const nextOffset = missed ? offsetOf(index, selection, request, missed) : selection.nextOffset
+    const hasMissed = missed !== undefined || selection.stop === 'page'
+    const load = this.#afterRead(log, request, nextOffset, hasMissed)
+    if (chunks.length === 0) load?.waiting.add(onLoad)
+    const stop = hasMissed ? 'disk' : selection.stop === 'end' ? 'end' : 'limit'
+    const costBytes = chunks.length === 0 ? 0 : selection.costBytes
+    return { chunks, sizeBytes: totalBytes(chunks), nextOffset, stop, costBytes }
   }
 
-  /** See `PartitionLog.load`. It takes one thread. */
-  async load(index: BatchIndex, wanted: LoadRequest): Promise<number> {
-    if (!this.isOn) return wanted.maxBytes
-    const request = { ...wanted, maxBytes: Math.min(wanted.maxBytes, this.#maxLoadBytes) }
-    const cursor = { offset: request.fromOffset, bytes: 0 }
-    for (let isDone = false; !isDone; ) {
-      await new Promise<void>(resolve => {
-        isDone = this.loaded(index, request, 'next', resolve, cursor).waitsFor === undefined
-        if (isDone) resolve()
-      })
+  /** See `PartitionLog.loaded`. */
+  loaded(log: LogState, request: ReadRequest, onLoad: () => void): Loaded {
+    if (!this.isOn) return { endOffset: request.endOffset, isWhole: true }
+    const { index } = log
+    const selection = this.#select(index, request)
+    const missed = runsOf(index, selection.rows).find(run => {
+      const offset = offsetOf(index, selection, request, run)
+      const result = this.#probe(index, offset, run)
+      return result !== 'copied' && !this.#mayWait(index, offset, run.first === 0, result)
+    })
+    const { stop } = selection
+    const offset = missed ? offsetOf(index, selection, request, missed) : selection.nextOffset
+    const hasMissed = missed !== undefined || stop === 'page'
+    const load = this.#afterRead(log, request, offset, hasMissed)
+    if (offset === request.fromOffset) load?.waiting.add(onLoad)
+    const isWhole = !hasMissed && stop !== 'cost'
+    return { endOffset: isWhole && stop === 'end' ? request.endOffset : offset, isWhole }
+  }
+
+  /** See `PartitionLog.load`. */
+  async load(log: LogState, request: ReadRequest): Promise<number> {
+    while (!this.#queue.isClosed && log.deletedBy === 0) {
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const { endOffset, isWhole } = this.loaded(log, request, resolve)
+      if (isWhole) break
+      const { sizeBytes } = selectBatches(log.index, { ...request, endOffset })
+      if (sizeBytes > 0) return sizeBytes
+      await promise
     }
-    // Other readers may have evicted a part meanwhile. Loading that again might never end.
-    const kept = { offset: request.fromOffset, bytes: 0 }
-    const { waitsFor } = this.loaded(index, request, 'recent', ignore, kept)
-    return waitsFor === undefined ? request.maxBytes : kept.bytes
+    return request.maxBytes
+  }
+
+  /** See `PartitionLog.loadAhead`. */
+  loadAhead(log: LogState, request: ReadRequest): number {
+    const known = loadAt(this.#queue.of(log.index), request.fromOffset)
+    return (known ?? this.#start(log, request, {}))?.costBytes ?? 0
   }
 
   /** Loads the index page with `offset`. */
-  async loadIndex(index: BatchIndex, offset: number): Promise<void> {
-    const chunk = index.chunkWith(offset)
-    if (!this.isOn || chunk === undefined || !this.#isPageOnDisk(chunk)) return
-    await new Promise<void>(resolve => this.#loadPage(chunk).add(resolve))
+  async loadIndex(log: LogState, offset: number): Promise<void> {
+    if (!this.isOn || !log.index.chunkWith(offset)?.isEvicted) return
+    await this.load(log, {
+      fromOffset: offset,
+      endOffset: offset + 1,
+      maxBytes: 0,
+      atLeastOne: false,
+    })
   }
 
   /** Brings a segment's leaves from a key on into the page cache. They have most index records. */
-  loadLeaves(segmentId: number, sequence: number): Promise<unknown> {
-    if (!this.isOn) return Promise.resolve()
-    const parts = Array.from({ length: 4 * blockLimits.reads }, (_, i) => {
-      return { key: sequenceKey(sequence + i), from: 0, length: 0 }
-    })
+  async loadLeaves(segmentId: number, sequence: number): Promise<void> {
+    if (!this.isOn) return
     const name = segmentName(segmentId)
-    return new Promise(done => this.#queue.add({ name, parts: () => parts, done }))
+    await this.#options.engine.reads?.load(
+      Array.from({ length: keysOfLeaves }, (_, i) => {
+        return { name, key: sequenceKey(sequence + i), from: 0, length: 0 }
+      }),
+    )
   }
 
   close(): void {
-    this.#reader.close()
+    this.#queue.close()
   }
 
-  /** Starts the following loads of one kind while there is room. Returns the last that runs. */
-  #loadAhead(
-    index: BatchIndex,
-    request: LoadRequest,
-    cursor: Cursor,
-    isRecent: boolean,
-  ): Block | undefined {
-    const most = isRecent ? maxQueued.slicesAhead : maxQueued.ahead
-    let last: Block | undefined
-    while (this.blocks.hasRoom && this.#reader.queued(isRecent) < most) {
-      const next = this.#next(index, request, cursor, isRecent ? 'recent' : 'ahead')
-      if (typeof next === 'string') break
-      if (!(next instanceof Block)) this.#loadPage(next)
-      if (!(next instanceof Block) || next.isRecent !== isRecent) break
-      if (next.waiting !== undefined) last = next
-      pass(cursor, next)
-    }
-    return last
+  #select(index: BatchIndex, request: ReadRequest): Selection {
+    if (!this.isOn) return selectBatches(index, request)
+    return selectBatches(index, request, offset => {
+      const result = this.#restorePage(index, offset)
+      const isFirst = offset === request.fromOffset
+      return result === 'copied' || this.#mayWait(index, offset, isFirst, result)
+    })
+  }
+
+  #restorePage(index: BatchIndex, offset: number): CopyResult {
+    const chunk = index.chunkWith(offset)
+    if (chunk?.page === undefined) return 'copied'
+    const part = pagePart(chunk.page)
+    const bytes = new Uint8Array(part.length)
+    const result = this.#copyCached(index, offset, part, bytes)
+    if (result !== 'copied') return result
+    return this.#options.pages.restore(chunk, bytes) ? 'copied' : 'uncached'
+  }
+
+  #copyCached(index: BatchIndex, offset: number, part: ValuePart, target: Uint8Array): CopyResult {
+    const { reads } = this.#options.engine
+    if (reads === undefined || !this.isOn) return 'unknown'
+    // The kernel would start a read of its own for what the thread is about to request.
+    const load = loadAt(this.#queue.of(index), offset)
+    if (load !== undefined && load.state !== 'loaded') return 'uncached'
+    return reads.copy(part, target, false)
+  }
+
+  /** Whether the page cache has both ends of a run. */
+  #probe(index: BatchIndex, offset: number, run: Run): CopyResult {
+    const part = partOf(run)
+    const result = this.#copyCached(index, offset, part, oneByte)
+    if (result !== 'copied' || run.length <= costPerReadBytes) return result
+    return this.#copyCached(index, offset, { ...part, from: run.from + run.length - 1 }, oneByte)
   }
 
   /**
-   * What the log has at the cursor. Passes batches of the tail cache, and starts a missing block.
+   * Whether to make an ordinary read of what the kernel has not confirmed. Where it cannot tell, a
+   * finished load is trusted. A single batch is not loaded twice, so its reader always gets on.
    */
-  #next(index: BatchIndex, request: LoadRequest, cursor: Cursor, mode: LoadMode): Next {
-    const { endOffset, maxBytes, atLeastOne } = request
-    const fits = (size: number): boolean =>
-      cursor.bytes + size <= maxBytes || (atLeastOne && cursor.bytes === 0)
-    if (cursor.offset >= endOffset || !fits(1)) return 'full'
-    const known = this.blocks.at(index, cursor.offset)
-    if (known !== undefined) {
-      return fits(known.batches[known.find(cursor.offset)]?.size ?? 0) ? known : 'full'
-    }
-    const chunk = index.chunkWith(cursor.offset)
-    if (chunk !== undefined && !this.#awaited.delete(chunk) && this.#isPageOnDisk(chunk)) {
-      return this.#mayStart(false, mode) ? chunk : 'refused'
-    }
-    for (let n = index.findPosition(cursor.offset), isFirst = true; ; n = index.next(n)) {
-      if (!isFirst && n < index.end && (index.isEvicted(n) || !index.appended(n))) return 'cached'
-      if (n >= index.end || index.lastOffset(n) >= endOffset) {
-        cursor.offset = endOffset
-        return 'full'
-      }
-      if (!fits(index.sizeOf(n))) return 'full'
-      if (index.appended(n) === undefined) return this.#start(index, n, request, cursor, mode)
-      cursor.offset = index.lastOffset(n) + 1
-      cursor.bytes += index.sizeOf(n)
-      isFirst = false
-    }
+  #mayWait(index: BatchIndex, offset: number, isFirst: boolean, result: CopyResult): boolean {
+    if (!this.isOn) return true
+    const load = loadAt(this.#queue.of(index), offset)
+    if (load?.state !== 'loaded') return false
+    if (result === 'unknown') return isFirst || this.allowance.mayRead(true)
+    return isFirst && load.batchCount <= 1
   }
 
+  /** Starts the loads that the policy wants. Returns the one to wait for after a miss. */
+  #afterRead(log: LogState, request: ReadRequest, offset: number, hasMissed: boolean) {
+    const { index } = log
+    const queue = this.#queue
+    if (!hasMissed && queue.of(index).length === 0) return undefined
+    const { endOffset, maxBytes } = request
+    const { readAheadBytes = 32 * 1024 * 1024 } = this.#options
+    for (;;) {
+      const [loads, spareBytes] = [queue.of(index), readAheadBytes - queue.costBytes]
+      const next = nextLoad({ offset, endOffset, maxBytes, hasMissed, loads, spareBytes })
+      if (next === undefined) break
+      const { fromOffset, isAhead, evicted } = next
+      if (evicted !== undefined) queue.forget(evicted)
+      const wanted = { fromOffset, endOffset, maxBytes: next.maxBytes, atLeastOne: true }
+      if (!this.#start(log, wanted, { isAhead, isReduced: next.maxBytes < maxBytes })) break
+    }
+    for (const load of queue.of(index)) {
+      if (load.isRead && load.to <= request.fromOffset && load.to < offset) queue.forget(load)
+      else if (request.fromOffset < load.to && load.to <= offset) load.isRead = true
+    }
+    if (!hasMissed) return undefined
+    const own = loadAt(queue.of(index), offset)
+    return own && own.state !== 'loaded' ? own : present(queue.oldest, 'a miss must start a load')
+  }
+
+  /** Returns undefined if the queue is full, or nothing needs the disk. */
   #start(
-    index: BatchIndex,
-    first: number,
-    request: LoadRequest,
-    cursor: Cursor,
-    mode: LoadMode,
-  ): Next {
-    const isRecent = this.#reader.isRecent(index.segmentId(first), index.sequence(first))
-    if (!this.#mayStart(isRecent, mode)) return 'refused'
-    const wantedBytes = request.maxBytes - (isRecent || !loadsAhead(mode) ? cursor.bytes : 0)
-    // Smaller blocks let the partitions of a large fetch fit in memory together.
-    const maxBytes = Math.min(this.#blockBytes / (this.blocks.hasRoom ? 1 : 4), wantedBytes)
-    let { endOffset } = request
-    for (const { from } of this.blocks.of(index)) {
-      if (from > cursor.offset) endOffset = Math.min(endOffset, from)
+    log: LogState,
+    request: ReadRequest,
+    { isAhead = false, isReduced = false },
+  ): Load | undefined {
+    if (!this.isOn || this.#queue.size >= maxWaitingLoads) return undefined
+    const { index } = log
+    const from = request.fromOffset
+    const { rows, sizeBytes, costBytes, nextOffset, stop } = selectBatches(
+      index,
+      request,
+      () => false,
+    )
+    const needsPage = stop === 'page' && rows.length === 0
+    const [run] = runsOf(index, rows.slice(0, 1))
+    if (!needsPage && run === undefined) return undefined
+    if (isAhead && run && this.#copyCached(index, from, partOf(run), oneByte) === 'copied') {
+      return undefined
     }
-    const block = new Block(index, first, cursor.offset)
-    for (let n = index.next(first); n < index.end && !index.isEvicted(n); n = index.next(n)) {
-      if (block.runs.length >= blockLimits.reads || block.batches.length >= blockLimits.batches)
-        break
-      if (index.appended(n) !== undefined || index.segmentId(n) !== block.segmentId) break
-      if (index.lastOffset(n) >= endOffset || block.sizeBytes + index.sizeOf(n) > maxBytes) break
-      block.add(n)
+    let step: 'page' | 'batches' | 'end' = 'page'
+    // The index is consulted again at each step, because batches move and segments are removed.
+    const nextParts = (): ValuePart[] => {
+      if (step === 'end' || log.deletedBy > 0) return []
+      const chunk = index.chunkWith(from)
+      const page = step === 'page' && chunk?.isEvicted ? chunk.page : undefined
+      step = page === undefined ? 'end' : 'batches'
+      if (page !== undefined) return [pagePart(page)]
+      const wanted = needsPage ? request : { ...request, endOffset: load.to }
+      const selection = selectBatches(index, wanted, offset => offset === from)
+      load.to = Math.max(from + 1, selection.nextOffset)
+      load.sizeBytes = selection.sizeBytes
+      load.batchCount = selection.rows.length
+      load.state = 'loading'
+      return runsOf(index, selection.rows).map(partOf)
     }
-    block.isRecent = isRecent
-    this.#reader.start(block)
-    return block
-  }
-
-  #mayStart(isRecent: boolean, mode: LoadMode): boolean {
-    if (mode === 'spare' && !isRecent && !this.blocks.hasRoom) return false
-    return (isRecent || mode !== 'recent') && this.#reader.queued(isRecent) < maxQueued.all
-  }
-
-  /** False also for the pages of the tail, and of a small store whose reads have not waited. */
-  #isPageOnDisk(chunk: IndexChunk): boolean {
-    if (!chunk.isEvicted || chunk.appended(chunk.end - 1) !== undefined) return false
-    return this.allowance.isCold || !this.#options.segments.areAllRecent
-  }
-
-  #loadPage(chunk: IndexChunk): Set<() => void> {
-    const { page } = chunk
-    const waiting = this.#pages.get(chunk) ?? new Set()
-    if (this.#pages.has(chunk)) return waiting
-    this.#pages.set(chunk, waiting)
-    this.#queue.add({
-      name: indexName,
-      parts: () => (page === undefined || !this.isOn ? [] : [pagePart(page)]),
-      done: bytes => {
-        this.#pages.delete(chunk)
-        if (waiting.size > 0) this.#awaited.add(chunk)
-        if (this.isOn) this.#options.pages.loaded(chunk, bytes)
-        this.#reader.wake(waiting)
-      },
-    })
-    return waiting
+    const mostBytes = Math.min(request.maxBytes, log.sizeBytes, maxCostBytes) + costPerReadBytes
+    const load: Load = {
+      ...{ index, from, to: Math.max(from + 1, nextOffset), sizeBytes, batchCount: rows.length },
+      state: needsPage ? 'page' : 'loading',
+      costBytes: needsPage ? mostBytes : costBytes,
+      ...{ isReduced, nextParts, waiting: new Set(), isRead: false },
+    }
+    this.#queue.add(load)
+    return load
   }
 }
 
-function loadsAhead(mode: LoadMode): boolean {
-  return mode === 'ahead' || mode === 'spare'
-}
-
-function pass(cursor: Cursor, block: Block): void {
-  cursor.bytes += block.sizeBytes - block.positionOf(block.find(cursor.offset))
-  cursor.offset = block.to
+/** Where a reader is when it has read the batches before `run`. */
+function offsetOf(index: BatchIndex, { rows }: Selection, request: ReadRequest, run: Run): number {
+  return run.first === 0 ? request.fromOffset : index.lastOffset(rows[run.first - 1] as number) + 1
 }

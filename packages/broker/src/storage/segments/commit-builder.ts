@@ -2,7 +2,7 @@
 // stores the record batches, together with a list of the changes that it makes to each log. The
 // builder also updates each batch's index entry with the batch's location on disk.
 
-import { assert } from '@klamm/base'
+import { assert, type BufferPool } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
 import { addFingerprints, subtractFingerprints } from './batch-row.ts'
 import { IndexRecordWriter } from './index-record.ts'
@@ -31,11 +31,19 @@ export interface Commit {
 export class CommitBuilder {
   readonly #table: LogTable
   readonly #segments: Segments
+  readonly #buffers: BufferPool | undefined
   /** The next unused LMDB key. Keys are consecutive numbers. */
   #sequence: number
   #commitNumber: number
 
-  constructor(table: LogTable, segments: Segments, sequence: number, commitNumber: number) {
+  constructor(
+    table: LogTable,
+    segments: Segments,
+    sequence: number,
+    commitNumber: number,
+    buffers?: BufferPool,
+  ) {
+    this.#buffers = buffers
     this.#table = table
     this.#segments = segments
     this.#sequence = sequence
@@ -62,7 +70,7 @@ export class CommitBuilder {
       if (item.kind === 'batch') take(item)
       else if (item.kind === 'replace') item.batches.forEach(take)
     }
-    const values = layOut(batches)
+    const values = layOut(batches, this.#buffers)
     let valueBytes = 0
     for (const value of values) valueBytes += value.length
 

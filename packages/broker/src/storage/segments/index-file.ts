@@ -228,7 +228,7 @@ export function pagePut(id: number, rows: Float64Array, puts: Put[]): Page {
 }
 
 export function pagePart({ id, rowCount }: Page): ValuePart {
-  return { key: keyOf('page', id), from: 0, length: rowCount * rowBytes }
+  return { name: indexName, key: keyOf('page', id), from: 0, length: rowCount * rowBytes }
 }
 
 export function pageDeletes(id: number): Put[] {

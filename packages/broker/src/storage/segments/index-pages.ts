@@ -7,7 +7,7 @@
 // when batches are removed from an index.
 
 import { present } from '@klamm/base'
-import { type Put, StorageError } from '@klamm/base/env'
+import type { Put } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
 import { rowBytes } from './batch-row.ts'
 import { Fifo } from './fifo.ts'
@@ -90,8 +90,6 @@ export class IndexPages implements PageSource {
    */
   readonly #discarded = new Fifo<IndexChunk>()
   #freedIds: number[] = []
-  /** A load of their pages may still end. */
-  readonly #freed = new WeakSet<IndexChunk>()
 
   constructor(file: IndexFile, segments: Segments, sizes: StoreSizes) {
     this.#file = file
@@ -127,23 +125,14 @@ export class IndexPages implements PageSource {
     }
   }
 
-  /**
-   * Takes a page that a thread has read. If that has failed, reads it again to report the cause.
-   */
-  loaded(chunk: IndexChunk, bytes: Uint8Array | undefined): void {
-    const { page } = chunk
-    if (page === undefined || !chunk.isEvicted || this.#freed.has(chunk)) return
-    if (bytes !== undefined && crc32c(bytes) === page.crc) {
-      this.#cache(chunk, page)
-      chunk.restore(new Float64Array(bytes.buffer))
-      return
-    }
-    try {
-      chunk.restore(this.load(chunk))
-    } catch (error) {
-      // The listener has stopped the store.
-      if (!(error instanceof StorageError)) throw error
-    }
+  /** Gives an evicted chunk the bytes of its page. Returns false if they are damaged. */
+  restore(chunk: IndexChunk, bytes: Uint8Array): boolean {
+    const page = present(chunk.page, 'cannot restore batch index entries that were never saved')
+    if (crc32c(bytes) !== page.crc) return false
+    this.#loadCount += 1
+    this.#cache(chunk, page)
+    chunk.restore(new Float64Array(bytes.buffer))
+    return true
   }
 
   /**
@@ -213,7 +202,6 @@ export class IndexPages implements PageSource {
   free(chunk: IndexChunk): void {
     this.#uncache(chunk)
     this.#changed.delete(chunk)
-    this.#freed.add(chunk)
     if (chunk.page !== undefined) this.#freedIds.push(chunk.page.id)
   }
 

@@ -3,7 +3,7 @@
 // restarted empty at a new offset. The next incarnation gets a new log number (the log's numeric id
 // on disk), so recovery never applies the old incarnation's changes to the new one.
 
-import { assert } from '@klamm/base'
+import { assert, release, retain } from '@klamm/base'
 import { BatchIndex } from './batch-index.ts'
 import type { HeldBatch, IndexChunk } from './index-chunk.ts'
 import type { IndexPages } from './index-pages.ts'
@@ -31,8 +31,8 @@ export class Appended implements HeldBatch {
   readonly endOffset: number
   /**
    * The batch's bytes, or an empty array once the batch is evicted from memory. At first this is a
-   * view of the request buffer, and keeps that buffer alive. If the batch is later packed with
-   * other batches for writing, this becomes a view of the packed copy.
+   * view of the request buffer. If the batch is later packed with other batches for writing, this
+   * becomes a view of the packed copy. This object has a reference to that buffer.
    */
   bytes: Uint8Array
   readonly sizeInBytes: number
@@ -56,6 +56,7 @@ export class Appended implements HeldBatch {
     this.chunk = chunk
     this.row = chunk.end - 1
     this.endOffset = chunk.lastOffset(this.row) + 1
+    retain(bytes)
     this.bytes = bytes
     this.sizeInBytes = bytes.length
     chunk.attachBatch(this.row, this)
@@ -78,6 +79,7 @@ export class Appended implements HeldBatch {
    */
   evict(): void {
     this.chunk.detachBatch(this.row, this)
+    release(this.bytes)
     this.bytes = noBytes
   }
 }

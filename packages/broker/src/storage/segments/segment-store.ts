@@ -134,7 +134,13 @@ class Store implements SegmentStore {
     this.#pages = pages
     this.#nextLogNumber = table.nextNumber
     this.lostTail = recovered.lostTail
-    this.#builder = new CommitBuilder(table, segments, nextSequence, nextCommitNumber)
+    this.#builder = new CommitBuilder(
+      table,
+      segments,
+      nextSequence,
+      nextCommitNumber,
+      options.buffers,
+    )
     this.#queue = new CommitQueue({
       builder: this.#builder,
       segments,
@@ -154,9 +160,9 @@ class Store implements SegmentStore {
       onFailure: error => this.#failed(error, options),
     })
     const loader = new BatchLoader({
-      ...{ engine, segments, pages, clock: options.clock, readCacheBytes: options.readCacheBytes },
+      ...{ engine, segments, pages, clock: options.clock, buffers: options.buffers },
+      readAheadBytes: options.readAheadBytes,
       readThreads: options.readThreads,
-      endSequence: () => this.endSequence,
       onFailure: error => this.#queue.fail(error),
     })
     this.#loader = loader
@@ -374,6 +380,7 @@ class Store implements SegmentStore {
     await this.#checkpointer.close()
     await this.#queue.close()
     await this.#segments.close()
+    this.#context.cache.clear()
   }
 
   /**

@@ -60,6 +60,13 @@ export function sequenceOfKey(key: Uint8Array): number {
   return sequence
 }
 
+/** A position in the value that has the key `sequence`. */
+export interface Place {
+  readonly segmentId: number
+  readonly sequence: number
+  readonly from: number
+}
+
 export interface Segment {
   readonly id: number
   /**
@@ -92,8 +99,6 @@ export class Segments {
   readonly #released = new Set<Segment>()
   readonly #damaged = new Set<number>()
   readonly #key = new Uint8Array(8)
-  /** The first sequences of the two newest segments, in their order. */
-  #newest: readonly number[] = []
   #dropping: Promise<void> = Promise.resolve()
 
   constructor(engine: StorageEngine, maxBytes: number, log: Logger) {
@@ -122,15 +127,10 @@ export class Segments {
     return environment
   }
 
-  isOpen(id: number): boolean {
-    return this.#open.has(id)
-  }
-
   add(id: number, firstSequence: number): Segment {
     const live = { liveCount: 0, liveBytes: 0, releasedBy: 0 }
     const segment = { id, firstSequence, bytes: 0, ...live }
     this.#segments.set(id, segment)
-    this.#newest = [...this.#newest, firstSequence].sort((a, b) => a - b).slice(-2)
     return segment
   }
 
@@ -141,15 +141,6 @@ export class Segments {
   forget(segment: Segment): void {
     this.#segments.delete(segment.id)
     this.#released.delete(segment)
-  }
-
-  /** Where the two newest segments begin. */
-  get recentSequence(): number {
-    return this.#newest[0] ?? 0
-  }
-
-  get areAllRecent(): boolean {
-    return this.#segments.size <= this.#newest.length
   }
 
   get all(): Segment[] {
@@ -261,8 +252,13 @@ export class Segments {
    * Copies part of an LMDB value into `target`, like `Environment.copy`, but throws StorageError
    * `corrupt` on failure, because a value that the batch index refers to must exist.
    */
-  copy(id: number, sequence: number, from: number, target: Uint8Array, where: string): void {
-    if (this.environment(id).copy(sequenceKey(sequence, this.#key), from, target)) return
+  copy({ segmentId: id, sequence, from }: Place, target: Uint8Array, where: string): void {
+    const key = sequenceKey(sequence, this.#key)
+    if (!this.#open.has(id) && this.#segments.has(id)) {
+      const part = { name: segmentName(id), key, from, length: target.length }
+      if (this.#engine.reads?.copy(part, target, true) === 'copied') return
+    }
+    if (this.environment(id).copy(key, from, target)) return
     const message =
       `cannot read ${where}: ` +
       `the storage value at key ${sequence} of ${segmentName(id)} is missing or truncated`

@@ -1,7 +1,8 @@
 // The storage interface for the rest of the broker: one store per broker, one log per replica.
 // Appends and reads are synchronous; durability is reported later, by promises and `onDurable`.
-// A reader first has the batches loaded, so that its read does not wait for the disk.
+// A reader avoids waiting for the disk with `readCached`, or by having its batches loaded first.
 
+import type { BufferOwner, BufferPool } from '@klamm/base'
 import type { Clock, Logger, StorageError } from '@klamm/base/env'
 import type { DiskThrottle } from '../disk/disk-throttle.ts'
 
@@ -54,28 +55,26 @@ export interface ReadResult {
   readonly nextOffset: number
 }
 
-/** What a reader is about to read, as in `PartitionLog.read`. */
-export interface LoadRequest {
+export interface CachedRead extends ReadResult {
+  /** What has ended it: the end offset, a size limit, or a batch that is being loaded. */
+  readonly stop: 'end' | 'limit' | 'disk'
+  /** The work of reading from the page cache, as the number of bytes that take as long to copy. */
+  readonly costBytes: number
+}
+
+/** The arguments of `PartitionLog.read`. */
+export interface ReadRequest {
   readonly fromOffset: number
   readonly maxBytes: number
   readonly endOffset: number
   readonly atLeastOne: boolean
 }
 
-/**
- * How much of what is missing to load. `ahead`: all of it, and as much again. `spare`: the same,
- * but only with memory to spare. `next`: one block. `recent`: only what the page cache has.
- */
-export type LoadMode = 'ahead' | 'next' | 'spare' | 'recent'
-
 export interface Loaded {
   /** A read that ends here does not wait for the disk. */
   readonly endOffset: number
-  /**
-   * Set if the request has more, with what that needs: a few turns of the event loop, a load that
-   * has started, or room for one.
-   */
-  readonly waitsFor?: 'slices' | 'disk' | 'room' | undefined
+  /** False if the request has more than that. */
+  readonly isWhole: boolean
 }
 
 /** Bounds the reads that must be synchronous (invariant STO-12). All logs share one. */
@@ -117,8 +116,8 @@ export interface StoreSizes {
   readonly segmentBytes?: number
   /** Size of the cache of recently appended batches, over all logs. 16 MiB by default. */
   readonly cacheBytes?: number
-  /** The memory for batches that are loaded ahead of their readers. 32 MiB by default. */
-  readonly readCacheBytes?: number
+  /** How much is loaded into the page cache ahead of all readers. 32 MiB by default. */
+  readonly readAheadBytes?: number
   /** How many loads may run at a time; 4 by default. With 0, reads wait for the disk. */
   readonly readThreads?: number
   /** Size of the cache of batch index pages, over all logs. 16 MiB by default. */
@@ -137,6 +136,7 @@ export interface StoreSizes {
 
 export interface SegmentStoreOptions extends StoreSizes {
   readonly log: Logger
+  readonly buffers?: BufferPool | undefined
   /**
    * Called once, when a storage commit (one transaction of the storage engine) fails or a page of
    * the batch index cannot be read. All later operations fail, and appends that were not yet
@@ -317,7 +317,8 @@ export interface PartitionLog {
   /**
    * Appends one whole batch (format v2). Its base offset and leader epoch must already be set, and
    * its CRC checked. `header.baseOffset` must be `logEndOffset`, or greater when the leader's log
-   * has a gap there. Batches are stored in call order. The bytes must not change afterwards.
+   * has a gap there. Batches are stored in call order. The log retains the bytes, which must not
+   * change.
    */
   append(batch: Uint8Array, header: StoredBatchHeader): void
   /**
@@ -333,13 +334,24 @@ export interface PartitionLog {
    */
   read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult
   /**
-   * Tells how much of a read is in memory, and starts to load the rest. With `waitsFor`, `onLoad`
-   * is called once when it is worth asking again. Damage counts as loaded: `read` reports it.
+   * Like `read`, but ends before a batch that needs the disk, and starts to load that. If nothing
+   * is returned for that reason, `onLoad` is called once when it is worth trying again. The bytes
+   * are valid until `owner` is disposed of.
    */
-  loaded(request: LoadRequest, mode: LoadMode, onLoad: () => void): Loaded
+  readCached(request: ReadRequest, owner: BufferOwner, onLoad: () => void): CachedRead
+  /** Starts to load what a `readCached` will need. Returns about the `costBytes` of that read. */
+  loadAhead(request: ReadRequest): number
+  /** Whether the batch with `offset` is in the cache of appended batches. */
+  isInMemory(offset: number): boolean
   /**
-   * Loads what `read` would return, or its beginning if memory is short. Resolves to the `maxBytes`
-   * for that read. The log may change meanwhile, so check it afterwards.
+   * Tells how much of a `read` would not wait, and starts to load the rest. If its first batch
+   * is missing, `onLoad` is called as for `readCached`. In the end damage counts as loaded: `read`
+   * reports it.
+   */
+  loaded(request: ReadRequest, onLoad: () => void): Loaded
+  /**
+   * Loads what `read` would return, or its beginning. Resolves to the `maxBytes` for that read. The
+   * log may change meanwhile, so check it afterwards.
    */
   load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number>
   readonly allowance: ReadAllowance

@@ -1,12 +1,20 @@
 // Reads batches from their segment files and verifies them against the batch index.
 
-import { StorageError } from '@klamm/base/env'
+import { type BufferOwner, type BufferPool, giveTo, release } from '@klamm/base'
 import { crcSeries } from '@klamm/protocol'
 import { uninitialized } from '../uninitialized.ts'
 import type { BatchIndex } from './batch-index.ts'
-import { checkedPart, type ExpectedBatch, verifyBatch } from './batch-row.ts'
-import type { LoadedBlocks } from './loaded-blocks.ts'
+import { checkedPart, verifyBatch } from './batch-row.ts'
 import type { Segments } from './segments.ts'
+import { type Run, runsOf } from './select-batches.ts'
+
+export interface ReadOptions {
+  /** Retains the results. Without it, they are left to the garbage collector. */
+  readonly owner?: BufferOwner | undefined
+  readonly buffers?: BufferPool | undefined
+  /** Replaces the read from the segment. If it returns false, the result ends before that run. */
+  readonly copy?: (run: Run, target: Uint8Array) => boolean
+}
 
 /**
  * Returns the bytes of the batches at the index positions `rows`. Throws a StorageError with the
@@ -20,92 +28,63 @@ export function storedBatches(
   index: BatchIndex,
   rows: readonly number[],
   where: string,
-  blocks?: LoadedBlocks,
+  { owner, buffers, copy }: ReadOptions = {},
 ): Uint8Array[] {
   const chunks: Uint8Array[] = []
-  let first = 0
-  for (let i = 0; i < rows.length; i++) {
-    const n = rows[i] as number
-    const appended = index.appended(n)
-    const block = appended === undefined ? blocks?.at(index, index.baseOffset(n)) : undefined
-    if (appended === undefined && block?.bytes === undefined) continue
-    if (first < i) chunks.push(fromSegments(segments, index, rows.slice(first, i), where))
-    if (appended !== undefined) chunks.push(appended.bytes)
-    else if (block !== undefined) {
-      const begin = block.find(index.baseOffset(n))
-      const count = Math.min(block.batches.length - begin, rows.length - i)
-      chunks.push(block.take(begin, begin + count))
-      i += count - 1
+  const runs = runsOf(index, rows)
+  for (let i = 0, next = 0; i < rows.length; ) {
+    const appended = index.appended(rows[i] as number)
+    if (appended !== undefined) {
+      giveTo(owner, appended.bytes)
+      chunks.push(appended.bytes)
+      i += 1
+      continue
     }
-    first = i + 1
+    const [first, start] = [next, i]
+    let sizeBytes = 0
+    for (let run = runs[next]; run?.first === i; run = runs[++next]) {
+      sizeBytes += run.length
+      i = run.end
+    }
+    const chunk = (owner && buffers?.take(sizeBytes)) ?? uninitialized(sizeBytes)
+    try {
+      const series = crcSeries(sizeBytes)
+      let at = 0
+      for (const run of runs.slice(first, next)) {
+        const target = chunk.subarray(at, at + run.length)
+        if (copy === undefined) segments.copy(run, target, where)
+        else if (!copy(run, target)) break
+        // Verify the copy: it is what the caller receives, and it is still in the CPU cache.
+        for (let row = run.first; row < run.end; row++) {
+          const expected = index.expected(rows[row] as number)
+          series.add(checkedPart(chunk, at, expected, where), expected.crc)
+          at += expected.size
+        }
+      }
+      if (at === 0) break
+      if (!series.end()) reportCorrupt(chunk, index, rows.slice(start), where)
+      // A small response must not keep a large buffer in memory.
+      const read = 2 * at < sizeBytes ? chunk.slice(0, at) : chunk.subarray(0, at)
+      giveTo(owner, read)
+      chunks.push(read)
+      if (at < sizeBytes) break
+    } finally {
+      release(chunk)
+    }
   }
-  if (first < rows.length) chunks.push(fromSegments(segments, index, rows.slice(first), where))
   return chunks
 }
 
-/** Whether `bytes` are these batches. */
-export function areIntact(bytes: Uint8Array, batches: readonly ExpectedBatch[]): boolean {
-  const series = crcSeries(bytes.length)
-  let at = 0
-  try {
-    for (const batch of batches) {
-      series.add(checkedPart(bytes, at, batch, 'a log'), batch.crc)
-      at += batch.size
-    }
-  } catch (error) {
-    if (error instanceof StorageError) return false
-    throw error
-  }
-  return series.end()
-}
-
-function fromSegments(
-  segments: Segments,
+/** Throws for the first batch in `chunk` that is corrupt. */
+function reportCorrupt(
+  chunk: Uint8Array,
   index: BatchIndex,
   rows: readonly number[],
   where: string,
-): Uint8Array {
-  let sizeBytes = 0
-  for (const n of rows) sizeBytes += index.sizeOf(n)
-  const chunk = uninitialized(sizeBytes)
-  const { buffer } = chunk
-  const series = crcSeries(sizeBytes)
-  for (let i = 0, at = 0, copiedBytes = 0; i < rows.length; i++) {
-    const n = rows[i] as number
-    if (at === copiedBytes) {
-      const from = index.offsetInValue(n)
-      const run = new Uint8Array(buffer, at, endOfRun(index, rows, i) - from)
-      segments.copy(index.segmentId(n), index.sequence(n), from, run, where)
-      copiedBytes += run.length
-    }
-    // Verify the copy: it is what the caller receives, and it is still in the CPU cache.
-    const expected = index.expected(n)
-    series.add(checkedPart(chunk, at, expected, where), expected.crc)
-    at += expected.size
+): void {
+  let at = 0
+  for (const n of rows) {
+    verifyBatch(chunk.subarray(at, at + index.sizeOf(n)), index.expected(n), where)
+    at += index.sizeOf(n)
   }
-  if (!series.end()) {
-    // Find the corrupt batch, for the error message.
-    let at = 0
-    for (const n of rows) {
-      verifyBatch(chunk.subarray(at, at + index.sizeOf(n)), index.expected(n), where)
-      at += index.sizeOf(n)
-    }
-  }
-  return chunk
-}
-
-/**
- * Finds how much can be read from disk in one operation, starting with the batch `rows[first]`. The
- * read includes the following batches in `rows` for as long as they are adjacent within the same
- * LMDB value. Returns the byte position in that value at which the read ends.
- */
-function endOfRun(index: BatchIndex, rows: readonly number[], first: number): number {
-  const sequence = index.sequence(rows[first] as number)
-  let end = index.offsetInValue(rows[first] as number)
-  for (let i = first; i < rows.length; i++) {
-    const n = rows[i] as number
-    if (index.sequence(n) !== sequence || index.offsetInValue(n) !== end) break
-    end += index.sizeOf(n)
-  }
-  return end
 }

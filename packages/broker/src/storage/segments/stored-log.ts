@@ -2,7 +2,7 @@
 // to the store's write queue (`CommitQueue`). Batches that are not cached are read from the
 // segments and verified.
 
-import { assert } from '@klamm/base'
+import { assert, BufferOwner } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
 import { batchHeaderBytes, isTransactionalBatch, splitBatches } from '@klamm/protocol'
 import { BatchIndex } from './batch-index.ts'
@@ -13,14 +13,15 @@ import type { LogState, Range } from './log-state.ts'
 import { Appended } from './log-state.ts'
 import { nextGroup } from './regrouping.ts'
 import type { Segments } from './segments.ts'
+import { selectBatches } from './select-batches.ts'
 import type {
   BatchInfo,
+  CachedRead,
   Loaded,
-  LoadMode,
-  LoadRequest,
   LogSnapshot,
   PartitionLog,
   ReadAllowance,
+  ReadRequest,
   ReadResult,
   StoredBatch,
   StoredBatchHeader,
@@ -42,6 +43,8 @@ export interface StoredLogContext {
    */
   readonly create: (id: string, startOffset: number) => LogState
 }
+
+const unlimited = { maxBytes: Number.POSITIVE_INFINITY, atLeastOne: true }
 
 export class StoredLog implements PartitionLog {
   readonly id: string
@@ -133,34 +136,37 @@ export class StoredLog implements PartitionLog {
     return this.#state.whenDurable(offset)
   }
 
-  read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult {
-    this.#ensureOpen()
-    const { index, startOffset, endOffset } = this.#state
-    assert(fromOffset >= startOffset && fromOffset <= endOffset, 'read offset is outside the log')
-    const rows: number[] = []
-    let sizeBytes = 0
-    let nextOffset = fromOffset
-    for (let n = index.findPosition(fromOffset); n < index.end; n = index.next(n)) {
-      // The next row may be on a page that is not loaded.
-      if (nextOffset >= upToOffset || (sizeBytes > 0 && sizeBytes >= maxBytes)) break
-      const lastOffset = index.lastOffset(n)
-      if (lastOffset >= upToOffset) break
-      const size = index.sizeOf(n)
-      if (sizeBytes + size > maxBytes && !(minOneBatch && rows.length === 0)) break
-      rows.push(n)
-      sizeBytes += size
-      nextOffset = lastOffset + 1
-    }
-    return { chunks: this.#batchesAt(rows), sizeBytes, nextOffset }
+  read(fromOffset: number, maxBytes: number, endOffset: number, atLeastOne: boolean): ReadResult {
+    this.#ensureReadable(fromOffset)
+    const request = { fromOffset, maxBytes, endOffset, atLeastOne }
+    const { index, id } = this.#state
+    const { rows, sizeBytes, nextOffset } = selectBatches(index, request)
+    const chunks = storedBatches(this.#context.segments, index, rows, `log ${id}`)
+    return { chunks, sizeBytes, nextOffset }
   }
 
-  loaded(request: LoadRequest, mode: LoadMode, onLoad: () => void): Loaded {
-    return this.#context.loader.loaded(this.#state.index, request, mode, onLoad)
+  readCached(request: ReadRequest, owner: BufferOwner, onLoad: () => void): CachedRead {
+    this.#ensureReadable(request.fromOffset)
+    return this.#context.loader.read(this.#state, request, owner, onLoad)
+  }
+
+  loadAhead(request: ReadRequest): number {
+    return this.#context.loader.loadAhead(this.#state, request)
+  }
+
+  isInMemory(offset: number): boolean {
+    const { index } = this.#state
+    if (index.chunkWith(offset)?.isEvicted !== false) return false
+    return index.appended(index.findPosition(offset)) !== undefined
+  }
+
+  loaded(request: ReadRequest, onLoad: () => void): Loaded {
+    return this.#context.loader.loaded(this.#state, request, onLoad)
   }
 
   load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number> {
     const request = { fromOffset, maxBytes, endOffset, atLeastOne: true }
-    return this.#context.loader.load(this.#state.index, request)
+    return this.#context.loader.load(this.#state, request)
   }
 
   get allowance(): ReadAllowance {
@@ -190,7 +196,6 @@ export class StoredLog implements PartitionLog {
     )
     const removed = index.fingerprint(n, index.end, true)
     this.#changed = this.#context.queue.change('truncate', state, endOffset, { removed })
-    this.#invalidate(endOffset)
     state.truncate(n, endOffset, this.#context.queue.lastItem)
     return this.#changed
   }
@@ -202,7 +207,6 @@ export class StoredLog implements PartitionLog {
     const state = create(this.id, offset)
     state.onDurable = this.#onDurable
     this.#changed = queue.change('create', state, offset, { replaced: old })
-    this.#invalidate(0)
     old.delete(queue.lastItem)
     this.#state = state
     if (headers.length === 0) return this.#changed
@@ -220,7 +224,6 @@ export class StoredLog implements PartitionLog {
     assert(offset <= state.endOffset, 'the log start offset must not exceed the log end offset')
     const removed = state.index.fingerprint(state.first, state.index.findPosition(offset))
     const retainedHeaders = headersOf(state, remember)
-    this.#invalidate(0, offset)
     this.#changed = this.#context.queue.change('start', state, offset, { removed, retainedHeaders })
     state.startAt(offset, retainedHeaders)
     return this.#changed
@@ -296,7 +299,7 @@ export class StoredLog implements PartitionLog {
     to: number,
     isLasting: (batches: readonly BatchInfo[]) => boolean,
   ): Promise<number> {
-    await this.#context.loader.loadIndex(this.#state.index, from)
+    await this.#context.loader.loadIndex(this.#state, from)
     this.#context.ensureStoreOpen()
     const { index, startOffset, durableEndOffset } = this.#state
     const range = { from: Math.max(from, startOffset), to: Math.min(to, durableEndOffset) }
@@ -310,31 +313,26 @@ export class StoredLog implements PartitionLog {
     return nextOffset
   }
 
-  /**
-   * Rewrites these batches to the newest segment, unless they change while they are loaded. If
-   * memory is short, it takes only the first ones.
-   */
-  async move(wanted: readonly BatchInfo[]): Promise<boolean> {
-    let batches = wanted
-    const [first, last] = [batches[0], batches.at(-1)]
-    if (first !== undefined && last !== undefined && this.#context.loader.isOn) {
-      let leftBytes = await this.load(
-        first.baseOffset,
-        Number.POSITIVE_INFINITY,
-        last.lastOffset + 1,
-      )
-      batches = wanted.filter(({ sizeInBytes }, i) => {
-        leftBytes -= sizeInBytes
-        return i === 0 || leftBytes >= 0
-      })
+  /** Rewrites these batches to the newest segment, unless they change while they are loaded. */
+  async move(batches: readonly BatchInfo[]): Promise<boolean> {
+    using owner = new BufferOwner()
+    const stored: StoredBatch[] = []
+    const endOffset = (batches.at(-1)?.lastOffset ?? 0) + 1
+    for (let next = batches[0]; next !== undefined; next = batches[stored.length]) {
       this.#context.ensureStoreOpen()
-      if (this.#state.find(batches) === undefined) return false
+      if (this.#state.find([next]) === undefined) return false
+      const { promise, resolve } = Promise.withResolvers<void>()
+      const request = { fromOffset: next.baseOffset, endOffset, ...unlimited }
+      const { chunks } = this.#context.loader.read(this.#state, request, owner, resolve)
+      // If later batches have changed, `replace` notices that.
+      for (const bytes of chunks.flatMap(splitBatches)) {
+        const header = batches[stored.length]
+        if (header === undefined || !hasOffsetAndCrc(bytes, header)) return false
+        stored.push({ header, bytes })
+      }
+      if (chunks.length === 0) await promise
     }
-    const { index } = this.#state
-    const rows = batches.map(({ baseOffset }) => index.findPosition(baseOffset))
-    const read = this.#batchesAt(rows).flatMap(splitBatches)
-    const stored = batches.map((header, i) => ({ header, bytes: read[i] as Uint8Array }))
-    return this.replace(batches, stored)
+    return await this.replace(batches, stored)
   }
 
   checkpointHighWatermark(highWatermark: number): void {
@@ -410,7 +408,6 @@ export class StoredLog implements PartitionLog {
   delete(): Promise<void> {
     const state = this.#state
     const done = this.#context.queue.change('delete', state, state.endOffset)
-    this.#invalidate(0)
     state.delete(this.#context.queue.lastItem)
     return done
   }
@@ -449,24 +446,14 @@ export class StoredLog implements PartitionLog {
     checkWithin(appended, fromOffset, toOffset)
     const { queue } = this.#context
     const done = queue.replace({ state, fromOffset, toOffset, removed, batches: appended })
-    this.#invalidate(fromOffset, toOffset)
     state.replace(range, replacement)
     return done
   }
 
-  #batchesAt(rows: readonly number[]): Uint8Array[] {
-    const { index, id } = this.#state
-    return storedBatches(
-      this.#context.segments,
-      index,
-      rows,
-      `log ${id}`,
-      this.#context.loader.blocks,
-    )
-  }
-
-  #invalidate(from: number, to = Number.POSITIVE_INFINITY): void {
-    this.#context.loader.blocks.invalidate(this.#state.index, from, to)
+  #ensureReadable(offset: number): void {
+    this.#ensureOpen()
+    const { startOffset, endOffset } = this.#state
+    assert(offset >= startOffset && offset <= endOffset, 'read offset is outside the log')
   }
 
   #ensureOpen(): void {

@@ -50,4 +50,10 @@ export class TailCache {
       oldest.evict()
     }
   }
+
+  /** Evicts all batches. Call it when the store is closed, and nothing is being written. */
+  clear(): void {
+    while (this.#items.size > 0) this.#items.shift()?.evict()
+    this.#bytes = 0
+  }
 }

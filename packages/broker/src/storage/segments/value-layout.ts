@@ -3,6 +3,7 @@
 // LMDB reads only whole values, so a value that mixes several logs makes reads of one log more
 // expensive. See docs/internals/design/storage.md#segments.
 
+import { type BufferPool, release, retain } from '@klamm/base'
 import { uninitialized } from '../uninitialized.ts'
 import type { Appended } from './log-state.ts'
 
@@ -31,9 +32,10 @@ export interface PackableBatch extends Pick<Appended, 'bytes' | 'valueIndex' | '
 
 /**
  * Packs the batches into buffers and returns the buffers. Each buffer becomes one LMDB value. Also
- * stores each batch's location in the batch's `valueIndex` and `offsetInValue` fields.
+ * stores each batch's location in the batch's `valueIndex` and `offsetInValue` fields. The
+ * values live as long as their batches.
  */
-export function layOut(batches: readonly PackableBatch[]): Uint8Array[] {
+export function layOut(batches: readonly PackableBatch[], buffers?: BufferPool): Uint8Array[] {
   const values: Uint8Array[] = []
   const small: PackableBatch[] = []
   for (const batch of batches) {
@@ -50,11 +52,11 @@ export function layOut(batches: readonly PackableBatch[]): Uint8Array[] {
     if (bytes < unsharedValueBytes)
       for (let i = first; i < end; i++) shared.push(small[i] as PackableBatch)
     else if (end - first === 1) addUnpacked(last, values)
-    else pack(small.slice(first, end), blockBytes.own, values)
+    else pack(small.slice(first, end), blockBytes.own, values, buffers)
     first = end
     bytes = 0
   }
-  pack(shared, blockBytes.shared, values)
+  pack(shared, blockBytes.shared, values, buffers)
   return values
 }
 
@@ -65,7 +67,12 @@ function addUnpacked(batch: PackableBatch, values: Uint8Array[]): void {
 }
 
 /** Copies the batches, in their order, into blocks of up to `maxBytes`. */
-function pack(batches: readonly PackableBatch[], maxBytes: number, values: Uint8Array[]): void {
+function pack(
+  batches: readonly PackableBatch[],
+  maxBytes: number,
+  values: Uint8Array[],
+  buffers: BufferPool | undefined,
+): void {
   for (let first = 0, end = 0; first < batches.length; first = end) {
     let bytes = 0
     for (; end < batches.length; end++) {
@@ -73,17 +80,20 @@ function pack(batches: readonly PackableBatch[], maxBytes: number, values: Uint8
       if (bytes + length > maxBytes) break
       bytes += length
     }
-    const block = uninitialized(bytes)
+    const block = buffers?.take(bytes) ?? uninitialized(bytes)
     let at = 0
     for (let i = first; i < end; i++) {
       const batch = batches[i] as PackableBatch
       const { length } = batch.bytes
       block.set(batch.bytes, at)
+      release(batch.bytes)
+      retain(block)
       batch.bytes = block.subarray(at, at + length)
       batch.valueIndex = values.length
       batch.offsetInValue = at
       at += length
     }
     values.push(block)
+    release(block)
   }
 }

@@ -1,0 +1,93 @@
+// Finds the batches that a read returns, and the places where they are stored. It reads only the
+// batch index.
+
+import type { ValuePart } from '@klamm/base/env'
+import type { BatchIndex } from './batch-index.ts'
+import { segmentName, sequenceKey } from './segments.ts'
+import type { ReadRequest } from './store-api.ts'
+
+/** Looking up a place and asking the kernel for it takes as long as copying this many bytes. */
+export const costPerReadBytes = 4 * 1024
+/** What one read or load takes from the segments. Copying and verifying it takes about 3 ms. */
+export const maxCostBytes = 4 * 1024 * 1024
+
+export interface Selection {
+  /** Positions in the index. */
+  readonly rows: readonly number[]
+  readonly sizeBytes: number
+  /** The work of reading those that are not in memory. */
+  readonly costBytes: number
+  readonly nextOffset: number
+  /** What has ended it: the end offset, `maxBytes`, `maxCostBytes`, or a missing index page. */
+  readonly stop: 'end' | 'limit' | 'cost' | 'page'
+}
+
+/**
+ * `hasPage` is asked before an index page with the offset would be read from its file. Without it,
+ * the cost is not limited either.
+ */
+export function selectBatches(
+  index: BatchIndex,
+  { fromOffset, endOffset, maxBytes, atLeastOne }: ReadRequest,
+  hasPage?: (offset: number) => boolean,
+): Selection {
+  const rows: number[] = []
+  let [sizeBytes, costBytes, nextOffset, sequence] = [0, 0, fromOffset, -1]
+  const end = (stop: Selection['stop']): Selection => {
+    return { rows, sizeBytes, costBytes, nextOffset, stop }
+  }
+  if (fromOffset >= endOffset) return end('end')
+  if (index.chunkWith(fromOffset)?.isEvicted && hasPage?.(fromOffset) === false) return end('page')
+  for (let n = index.findPosition(fromOffset); n < index.end; n = index.next(n)) {
+    // These come first, because the next row may be on a page that is not loaded.
+    if (nextOffset >= endOffset) break
+    if (sizeBytes > 0 && sizeBytes >= maxBytes) return end('limit')
+    if (hasPage !== undefined && costBytes >= maxCostBytes) return end('cost')
+    if (index.isEvicted(n) && hasPage?.(nextOffset) === false) return end('page')
+    const lastOffset = index.lastOffset(n)
+    if (lastOffset >= endOffset) break
+    const size = index.sizeOf(n)
+    if (sizeBytes + size > maxBytes && !(atLeastOne && rows.length === 0)) return end('limit')
+    if (index.appended(n) === undefined) {
+      costBytes += size + (index.sequence(n) === sequence ? 0 : costPerReadBytes)
+      sequence = index.sequence(n)
+    }
+    rows.push(n)
+    sizeBytes += size
+    nextOffset = lastOffset + 1
+  }
+  return end('end')
+}
+
+/** The batches of `rows[first]` to before `rows[end]`. They are adjacent in one stored value. */
+export interface Run {
+  readonly first: number
+  end: number
+  readonly segmentId: number
+  readonly sequence: number
+  readonly from: number
+  length: number
+}
+
+/** The reads that the batches take which are not in memory. */
+export function runsOf(index: BatchIndex, rows: readonly number[]): Run[] {
+  const runs: Run[] = []
+  let last: Run | undefined
+  for (let i = 0; i < rows.length; i++) {
+    const n = rows[i] as number
+    if (index.appended(n) !== undefined) continue
+    const [sequence, from, length] = [index.sequence(n), index.offsetInValue(n), index.sizeOf(n)]
+    if (last?.end === i && last.sequence === sequence && last.from + last.length === from) {
+      last.end += 1
+      last.length += length
+    } else {
+      last = { first: i, end: i + 1, segmentId: index.segmentId(n), sequence, from, length }
+      runs.push(last)
+    }
+  }
+  return runs
+}
+
+export function partOf({ segmentId, sequence, from, length }: Run): ValuePart {
+  return { name: segmentName(segmentId), key: sequenceKey(sequence), from, length }
+}
