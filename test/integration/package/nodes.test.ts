@@ -7,11 +7,18 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { buildUi } from '../../../packages/console/src/server/ui-build.ts'
 import { readFile } from '../../../scripts/repository.ts'
 import { buildTimeoutMs, installedApplication, installedCommand } from './installed.ts'
-import { applicationDirectory, hasOtherNodes, nodeOf, oldestNode, run } from './workplace.ts'
+import {
+  applicationDirectory,
+  hasOtherNodes,
+  newestNode,
+  nodeOf,
+  oldestNode,
+  run,
+} from './workplace.ts'
 
 const versions = [
   process.versions.node,
-  ...(hasOtherNodes ? [oldestNode, '22.24.0', '26.15.1'] : []),
+  ...(hasOtherNodes ? [oldestNode, '22.24.0', newestNode] : []),
 ]
 
 beforeAll(async () => void (await installedApplication()), buildTimeoutMs)

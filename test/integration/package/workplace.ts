@@ -29,6 +29,7 @@ export async function nodeOf(version: string): Promise<string> {
 }
 
 export const oldestNode = '20.19.0'
+export const newestNode = '26.15.1'
 
 export interface Outcome {
   readonly status: number | string
