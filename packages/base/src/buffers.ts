@@ -28,7 +28,7 @@ export interface BufferPoolOptions {
   readonly maxSpareBytes: number
   /** Returns new memory, which need not be zeroed. */
   readonly allocate: (byteLength: number) => ArrayBuffer
-  /** Calls `run` after a few seconds. Without it, an idle pool keeps its spare memory. */
+  /** Calls `run` after a while. Without it, an idle pool keeps its spare memory. */
   readonly later?: (run: () => void) => void
 }
 
@@ -79,6 +79,11 @@ export class BufferPool {
     buffer[usage] = { pool: this, references: 1, pins: 0 }
     this.usedBytes += buffer.byteLength
     return bytes
+  }
+
+  /** Frees all memory that waits to be reused. */
+  freeSpares(): void {
+    while (this.#spares.length > 0) this.#freeOldest()
   }
 
   /** Only for `release` and `unpin`. */

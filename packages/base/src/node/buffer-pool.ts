@@ -4,8 +4,11 @@ import { Buffer } from 'node:buffer'
 import { BufferPool } from '../buffers.ts'
 import { setTimeout } from './real-time.ts'
 
-/** A spare buffer is freed after one to two of these. */
-const spareMs = 2_000
+/**
+ * A spare buffer is freed after one to two of these. V8 collects when memory has fallen and risen
+ * again by a few megabytes, so the pool must not follow every change of the load.
+ */
+const spareMs = 15_000
 
 /** `maxSpareBytes` counts as garbage in the memory budget. */
 export function nodeBufferPool(maxSpareBytes: number): BufferPool {

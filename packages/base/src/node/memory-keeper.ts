@@ -33,7 +33,10 @@ export function keepMemory(limits: GarbageLimits, buffers: BufferPool): void {
       const startedMs = performance.now()
       collectGarbage({ shrinks: false })
       policy.collected(sample(buffers), performance.now() - startedMs)
-    } else if (action === 'trim') trimAllocator()
+    } else if (action === 'trim') {
+      buffers.freeSpares()
+      trimAllocator()
+    }
     timer = setTimeout(check, policy.nextCheckMs).unref()
   }
   clearTimeout(timer)
