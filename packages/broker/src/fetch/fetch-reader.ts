@@ -43,7 +43,7 @@ export class FetchReader {
 
   /** Reads the partitions, and resolves with one result for each, in order. */
   async answer(): Promise<readonly FetchedData[]> {
-    const { clock, signal, confirmNotFenced } = this.#options
+    const { clock, signal, memory, confirmNotFenced } = this.#options
     const deadlineMs = clock.monotonicMs() + this.#maxWaitMs()
     using owner = new BufferOwner()
     let isCertain: boolean | undefined
@@ -51,7 +51,11 @@ export class FetchReader {
       const pass = new ReadPass(this.#options, this.#partitionReads, owner)
       const startMs = clock.monotonicMs()
       for (let step = this.#advance(pass, 0); step !== 'done'; ) {
-        await this.#pause(step, pass.readBytes)
+        const { readBytes } = pass
+        memory?.changed(readBytes)
+        await this.#pause(step, readBytes === 0 ? undefined : startMs + diskWaitMs)
+        // Only now, or the fetches that one load wakes would all find each other's memory free.
+        memory?.changed(-readBytes)
         step = this.#advance(pass, clock.monotonicMs() - startMs)
       }
       const { data } = pass
@@ -89,20 +93,22 @@ export class FetchReader {
 
   readonly #onLoad = (): void => this.#endPause?.()
 
-  #pause(reason: 'turn' | 'disk', heldBytes: number): Promise<void> {
-    const { clock, signal, memory } = this.#options
+  #pause(reason: 'turn' | 'disk', untilMs: number | undefined): Promise<void> {
+    const { clock, signal } = this.#options
     this.#isReleased = true
-    memory?.changed(heldBytes)
     return new Promise(resolve => {
+      let timer: Timer | undefined
       const done = (): void => {
         this.#endPause = undefined
+        timer?.cancel()
         signal.removeEventListener('abort', done)
-        memory?.changed(-heldBytes)
         resolve()
       }
       if (reason === 'turn') clock.setTimer(0, done)
       else {
         this.#endPause = done
+        if (untilMs !== undefined)
+          timer = clock.setTimer(Math.max(1, untilMs - clock.monotonicMs()), done)
         signal.addEventListener('abort', done)
       }
     })

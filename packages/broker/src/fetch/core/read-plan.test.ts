@@ -113,3 +113,31 @@ seededTest('a response is within its limits, or is one batch', 20, random => {
   expect(total <= maxBytes || sizes.length === 1).toBe(true)
   expect(sizes.length).toBeGreaterThan(0)
 })
+
+test.each([
+  ['a limit has stopped the read', true],
+  ['the read has reached the end of the log', false],
+])('below minBytes, if %s, the response is ready: %s', (_, hasMore) => {
+  const machine = plan('readUncommitted', 200)
+  machine.next(request, log)
+  machine.read(90, hasMore)
+  expect(machine.isSatisfied).toBe(hasMore)
+})
+
+test('a partition that has more does not make an empty response ready', () => {
+  const machine = plan('readUncommitted', 200)
+  machine.next(request, log)
+  machine.read(0, true)
+  expect(machine.isSatisfied).toBe(false)
+})
+
+test.each([
+  ['has records', 10, true],
+  ['is at its end', 30, false],
+])('a partition without room that %s makes the response ready: %s', (_, fetchOffset, isReady) => {
+  const machine = plan('readUncommitted', 200)
+  machine.next(request, log)
+  machine.read(90)
+  expect(machine.next({ ...request, fetchOffset, partitionMaxBytes: 0 }, log).kind).toBe('nothing')
+  expect(machine.isSatisfied).toBe(isReady)
+})

@@ -81,9 +81,9 @@ export class ReadPlan {
     return this.#readBytes
   }
 
-  /** Lowers the limit, so that at most `bytes` more are read. */
+  /** Lowers the limit, so that at most `bytes` are read in all. */
   limitTo(bytes: number): void {
-    this.#maxBytes = Math.min(this.#maxBytes, this.#readBytes + bytes)
+    this.#maxBytes = Math.min(this.#maxBytes, bytes)
   }
 
   /** Whether the response is ready: it has enough bytes, or must be sent immediately. */
