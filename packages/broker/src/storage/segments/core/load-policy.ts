@@ -57,7 +57,8 @@ export function nextLoad<Range extends LoadedRange>(
     let bytes = previous?.isReduced ? 2 * previous.sizeBytes : maxBytes
     if (current !== undefined) bytes = Math.min(bytes, Math.floor(current.sizeBytes / 4))
     const wanted = { fromOffset: offset, maxBytes: Math.min(bytes, maxBytes) }
-    return { ...wanted, isAhead: false, evicted: current }
+    // A reader that is further back needs the old load, or its own loads would never shrink.
+    return { ...wanted, isAhead: false, evicted: current?.from === offset ? current : undefined }
   }
   // A reader that no load has helped gets its records from memory or from the page cache.
   if ((current ?? previous)?.isReduced !== false) return undefined
