@@ -33,7 +33,8 @@ export class Replays {
   #worst = { count: 0, where: '' }
 
   constructor(seed: number) {
-    const disk = { capacityBytes: 2 ** 32, reads: { cacheBytes: 40_000, readMs: 1 } }
+    const reads = { cacheBytes: 40_000, readMs: 1, canAsk: seed % 3 !== 0 }
+    const disk = { capacityBytes: 2 ** 32, reads }
     this.world = new SimWorld({ seed, disk })
     this.cluster = new SimCluster({ world: this.world, brokerIds, config, storeSizes })
     const env = this.world.node('client').start()
@@ -56,8 +57,7 @@ export class Replays {
     demand('STO-12', hasEnded, () => `${what} does not end`)
   }
 
-  /** Writes `count` batches to each topic, in turns. */
-  async fill(topics: Record<string, Record<string, string>>): Promise<void> {
+  async start(): Promise<void> {
     for (const id of brokerIds) {
       this.cluster.start(id)
       this.cluster.node(id).disk.onBlockingRead = (name, count) => {
@@ -66,6 +66,11 @@ export class Replays {
       }
     }
     await this.until('the start', () => this.cluster.isReady())
+  }
+
+  /** Writes `count` batches to each topic, in turns. Starts the brokers if they do not run. */
+  async fill(topics: Record<string, Record<string, string>>): Promise<void> {
+    if (this.cluster.running.length === 0) await this.start()
     const all = Object.entries(topics).map(([topic, configs]) => ({
       topic,
       configs,

@@ -10,5 +10,9 @@ export const firstUncachedSeed = 2 ** 40
 export function readsOf(seed: number): DiskOptions['reads'] {
   if (seed < firstUncachedSeed || seed % 3 === 0) return undefined
   const random = seededRandom(`reads ${seed}`)
-  return { cacheBytes: random.pick([0, 10_000, 300_000]), readMs: random.pick([0.1, 1]) }
+  return {
+    cacheBytes: random.pick([0, 10_000, 300_000]),
+    readMs: random.pick([0.1, 1]),
+    canAsk: random.chance(0.7),
+  }
 }

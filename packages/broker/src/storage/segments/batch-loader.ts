@@ -90,7 +90,11 @@ export class BatchLoader {
     const missed = runsOf(index, selection.rows).find(run => {
       const offset = offsetOf(index, selection, request, run)
       const result = this.#probe(index, offset, run)
-      return result !== 'copied' && !this.#mayWait(index, offset, run.first === 0, result)
+      if (result === 'copied') return false
+      if (!this.#mayWait(index, offset, run.first === 0, result)) return true
+      // If the load was evicted, this waits, and so ends the turn's allowance.
+      if (result === 'unknown') this.#options.engine.reads?.copy(partOf(run), oneByte, true)
+      return false
     })
     const { stop } = selection
     const offset = missed ? offsetOf(index, selection, request, missed) : selection.nextOffset
