@@ -384,8 +384,17 @@ export const exceptions: readonly Exception[] = [
     file: 'test/integration/live-configs.test.ts',
     corrected: 'The test takes its list for complete, but configs were added.',
     was: 'expect(others)',
-    now: "expect(others).toEqual([...new Set([...shownElsewhere, 'klamm.autopilot.deploy.window.ms', 'klamm.demotion.enable', 'klamm.interrupted.job.hold.ms', 'klamm.queue.purge.interval.ms', 'klamm.upgrade.after.ms'])].sort())",
+    now: "expect(others).toEqual([...new Set([...shownElsewhere, 'klamm.autopilot.deploy.window.ms', 'klamm.demotion.enable', 'klamm.interrupted.job.hold.ms', 'klamm.queue.purge.interval.ms', 'klamm.regroup.enable', 'klamm.upgrade.after.ms'])].sort())",
   },
+  ...[
+    { releases: ['0.5.0', '0.6.0'], file: 'test/integration/live-configs.test.ts' },
+    { releases: ['0.7.0', '0.8.0'], file: 'test/integration/broker/live-configs.test.ts' },
+  ].map(place => ({
+    ...place,
+    corrected: 'The test takes its list for complete, but a config was added.',
+    was: 'expect(others)',
+    now: "expect(others).toEqual([...shownElsewhere, 'klamm.regroup.enable'].sort())",
+  })),
   {
     releases: ['0.3.0', '0.4.0', '0.5.0'],
     file: 'test/integration/cli-test.test.ts',

@@ -258,6 +258,7 @@ const shownElsewhere = [
   'klamm.demotion.enable',
   'klamm.interrupted.job.hold.ms',
   'klamm.queue.purge.interval.ms',
+  'klamm.regroup.enable',
   'klamm.upgrade.after.ms',
   'max.egress.bytes.per.second',
   'max.ingress.bytes.per.second',

@@ -9,6 +9,13 @@ test.each(seeds(1))('replays get their records, and never stall a broker (seed %
   await expect(replayAll(seed)).resolves.toBeUndefined()
 })
 
+test('replays do not stall a broker that cannot ask its page cache either', async () => {
+  const site = new Replays(3)
+  await site.fill({ short: { 'retention.ms': '500000' } })
+  await site.consume('short', 'first')
+  await expect(site.share('short')).resolves.toBeUndefined()
+})
+
 test('small batches are regrouped once, if they will last and the disk has room', async () => {
   const site = new Replays(1)
   const { cluster, world } = site
@@ -34,6 +41,30 @@ test('small batches are regrouped once, if they will last and the disk has room'
   const logs = new Set(moves.mock.contexts.map(log => (log as StoredLog).id))
   expect([...logs]).toEqual([site.replicas('kept')[0]?.key])
   await site.consume('kept', 'reader')
+})
+
+test('klamm.regroup.enable stops and resumes regrouping, whose bytes are counted', async () => {
+  const site = new Replays(1)
+  const { cluster, world, kafka } = site
+  const copied = () => cluster.running.map(broker => broker.report().disk.regroupedBytes)
+  const enable = (value: string) => {
+    const configs = { 'klamm.regroup.enable': value }
+    const resources = [{ type: 'broker', name: '', configs }] as const
+    return site.settle(kafka.admin().alterConfigs({ resources }))
+  }
+  await site.start()
+  await enable('false')
+  await site.fill({ kept: {} })
+  await world.scheduler.runFor(20_000)
+  expect(copied()).toEqual([0, 0, 0])
+
+  await enable('true')
+  await world.scheduler.runFor(20_000)
+  const { sizeBytes } = site.replicas('kept')[0]!.log
+  for (const bytes of copied()) {
+    expect(bytes).toBeGreaterThan(0.7 * sizeBytes)
+    expect(bytes).toBeLessThanOrEqual(sizeBytes)
+  }
 })
 
 test('a fetch with a live partition also has records of one on disk', async () => {

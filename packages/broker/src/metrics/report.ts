@@ -110,6 +110,8 @@ export interface BrokerReport {
     >
     /** Number of times the volume was expanded. */
     readonly expansions: number
+    /** The size of the small batches that were copied side by side since the start. */
+    readonly regroupedBytes?: number
   }
 }
 

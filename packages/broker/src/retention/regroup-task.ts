@@ -16,6 +16,8 @@ export interface RegroupOptions {
   readonly partitions: Iterable<Partition>
   readonly store: SegmentStore
   readonly disk: Pick<DiskMonitor, 'headroomBytes'>
+  /** klamm.regroup.enable */
+  readonly isEnabled: () => boolean
   readonly onFailure: (error: unknown) => void
 }
 
@@ -60,10 +62,10 @@ export class RegroupTask implements AsyncDisposable {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { clock, partitions } = this.#options
+    const { clock, partitions, isEnabled } = this.#options
     for (;;) {
       await clock.sleep(roundPauseMs, signal)
-      for (const partition of [...partitions]) {
+      for (const partition of isEnabled() ? [...partitions] : []) {
         const { highWatermark, log, config } = partition
         const progress = this.#progress.get(partition)
         const endOffset = config.isCompacted ? log.cleanEndOffset : highWatermark
@@ -86,9 +88,10 @@ export class RegroupTask implements AsyncDisposable {
     endOffset: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const { pacer, store, disk } = this.#options
+    const { pacer, store, disk, isEnabled } = this.#options
     for (let step = 0; step < maxSteps; step++) {
       await pacer.turn(signal)
+      if (!isEnabled()) return
       // The originals stay until their segment is reclaimed, so the files can double in size.
       if (disk.headroomBytes <= store.storedBytes) return
       const to = Math.min(endOffset, progress.mark.offset, this.#lastingEnd(partition))

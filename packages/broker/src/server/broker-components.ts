@@ -302,7 +302,8 @@ export class BrokerComponents implements AsyncDisposable {
   /** Returns the broker's disk metrics. Takes time linear in the number of segments. */
   diskReport(): BrokerReport['disk'] {
     const { isFull, expansions } = this.disk
-    return { ...this.disk.usage(), isFull, expansions, reads: this.stores.segments.readCounts }
+    const { readCounts: reads, regroupedBytes } = this.stores.segments
+    return { ...this.disk.usage(), isFull, expansions, reads, regroupedBytes }
   }
 
   /** This broker's current configs. */

@@ -64,6 +64,7 @@ export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
   tasks.use(Retention.start({ ...common, checkIntervalMs, producerExpirationMs, producerMemory }))
   tasks.use(ReclaimTask.start({ ...common, random, store, availableBytes }))
   tasks.use(CompactionTask.start({ ...common, cleaner, settings }))
-  if (store.isOnDisk) tasks.use(RegroupTask.start({ ...common, store, disk }))
+  const isEnabled = (): boolean => isTrue(text('klamm.regroup.enable'))
+  if (store.isOnDisk) tasks.use(RegroupTask.start({ ...common, store, disk, isEnabled }))
   return tasks
 }

@@ -140,6 +140,11 @@ export const ownMetrics: Metrics = {
     'Time for which the event loop has waited for reads',
     ({ disk }) => (disk.reads?.blockingMs ?? 0) / 1_000,
   ),
+  klamm_disk_regrouped_bytes_total: perBroker(
+    'counter',
+    'Bytes of small batches that were copied side by side',
+    ({ disk }) => disk.regroupedBytes ?? 0,
+  ),
   klamm_volume_bytes: perBroker(
     'gauge',
     'Size of the volume of the data directory, in bytes',

@@ -48,6 +48,12 @@ export const logConfigs = {
     update: 'clusterWide',
     doc: 'How often at most a broker rewrites its files after jobs were removed or drained, so that they leave the disk within four times this. 0 turns it off.',
   },
+  'klamm.regroup.enable': {
+    type: 'boolean',
+    default: 'true',
+    update: 'clusterWide',
+    doc: 'Whether a broker copies small batches side by side, so that a replay needs fewer reads. They can then take twice their size on disk.',
+  },
   'log.cleaner.backoff.ms': {
     type: 'long',
     default: '15000',

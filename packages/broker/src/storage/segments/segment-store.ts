@@ -104,6 +104,7 @@ function keepDamaged(recovered: Recovered, segments: Segments): void {
 }
 
 class Store implements SegmentStore {
+  regroupedBytes = 0
   readonly #segments: Segments
   readonly #builder: CommitBuilder
   readonly #queue: CommitQueue
@@ -286,7 +287,10 @@ class Store implements SegmentStore {
     isLasting: (batches: readonly BatchInfo[]) => boolean,
   ): Promise<number> {
     const log = this.#corrupt.has(id) ? undefined : this.#logs.get(id)
-    return log === undefined ? from : await log.regroup(from, to, isLasting)
+    if (log === undefined) return from
+    const { nextOffset, copiedBytes } = await log.regroup(from, to, isLasting)
+    this.regroupedBytes += copiedBytes
+    return nextOffset
   }
 
   async *rewrite(

@@ -261,6 +261,8 @@ export interface SegmentStore {
   /** The size of the segments' contents, with the batches that are no longer in a log. */
   readonly storedBytes: number
   readonly readCounts: ReadCounts
+  /** The size of the batches that `regroup` has copied since the store was opened. */
+  readonly regroupedBytes: number
   /** The number of batches and other changes that were queued since the store was opened. */
   readonly writeCount: number
   /** Whether it lasts on a disk, where the number of reads matters. */

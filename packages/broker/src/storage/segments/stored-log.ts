@@ -298,19 +298,22 @@ export class StoredLog implements PartitionLog {
     from: number,
     to: number,
     isLasting: (batches: readonly BatchInfo[]) => boolean,
-  ): Promise<number> {
+  ): Promise<{ nextOffset: number; copiedBytes: number }> {
     await this.#context.loader.loadIndex(this.#state, from)
     this.#context.ensureStoreOpen()
     const { index, startOffset, durableEndOffset } = this.#state
     const range = { from: Math.max(from, startOffset), to: Math.min(to, durableEndOffset) }
     const { batches, nextOffset } = nextGroup(index, range, this.allowance)
+    let copiedBytes = 0
     try {
-      if (batches.length > 0 && isLasting(batches)) await this.move(batches)
+      if (batches.length > 0 && isLasting(batches) && (await this.move(batches))) {
+        for (const { sizeInBytes } of batches) copiedBytes += sizeInBytes
+      }
     } catch (error) {
       // The scrubber finds the damage too, and has the log replaced.
       if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
     }
-    return nextOffset
+    return { nextOffset, copiedBytes }
   }
 
   /** Rewrites these batches to the newest segment, unless they change while they are loaded. */
