@@ -10,6 +10,11 @@ interface Intended {
 
 export const intended: readonly Intended[] = [
   {
+    what: /^fetch waits: .*partitionMaxBytes=600$/,
+    klamm: /^at once/,
+    reason: 'waiting cannot add to a read that its partition’s limit has stopped',
+  },
+  {
     what: /^missing group: ShareGroupHeartbeat v1, unknown member/,
     klamm: /^UNKNOWN_MEMBER_ID$/,
     reason: 'the member of a deleted share group is told to join again',

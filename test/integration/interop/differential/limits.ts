@@ -100,6 +100,21 @@ async function fetchSizes(probe: Probe): Promise<void> {
   }
 }
 
+/** Whether a fetch that lacks minBytes waits. Each of the three batches has 281 bytes. */
+async function fetchWaits(probe: Probe): Promise<void> {
+  const topic = await probe.filledTopic({ replicationFactor: 1 })
+  const usual = { maxWaitMs: 2_000, minBytes: 700, maxBytes: 1e6, partitionMaxBytes: 1e6 }
+  const limited = [{ partitionMaxBytes: 700 }, { maxBytes: 700 }, { partitionMaxBytes: 600 }]
+  for (const change of [{}, ...limited, { fetchOffset: 2 }]) {
+    const limits = { ...usual, ...change }
+    const topics = [{ topic: topic.name, partitions: [{ partition: 0, ...limits }] }]
+    const startMs = performance.now()
+    const summary = summaryOf(await topic.leader.ask(Fetch, 12, { ...limits, topics }))
+    const when = performance.now() - startMs < 0.9 * usual.maxWaitMs ? 'at once' : 'after the wait'
+    probe.note(`Fetch v12, ${labelOf({ minBytes: 700, ...change })}`, `${when}: ${summary}`)
+  }
+}
+
 async function shareFetchSizes(probe: Probe): Promise<void> {
   const topic = await probe.filledTopic()
   const usual = { maxWaitMs: 200, minBytes: 1, maxBytes: 1e6, maxRecords: 500, batchSize: 500 }
@@ -139,5 +154,6 @@ export const limitScenarios: Scenarios = {
   'timeouts of 0': probe => timeouts(probe, 0),
   'timeouts of -1': probe => timeouts(probe, -1),
   'fetch sizes': fetchSizes,
+  'fetch waits': fetchWaits,
   'share fetch sizes': shareFetchSizes,
 }
