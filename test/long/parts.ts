@@ -77,6 +77,8 @@ const seededFiles: readonly Row[] = [
   ['snapshots', 'test/simulation/snapshots/snapshots', [3, 0, 18]],
   ['replays', 'test/simulation/reads/replays', [2, 0, 10]],
   ['changing-logs', 'test/simulation/reads/changing-logs', [6, 0, 200]],
+  ['backlogs', 'test/simulation/reads/backlogs', [5, 0, 200]],
+  ['small-partitions', 'test/simulation/reads/small-partitions', [2, 0, 6]],
   ['reclaim', 'packages/broker/src/storage/segments/reclaim-task', [4, 0, 7]],
 ]
 

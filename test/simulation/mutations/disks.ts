@@ -2,24 +2,29 @@
 // an empty disk does not count is left to the Raft simulation, which finds a violation within a few
 // seeds: `raft-corrupt-snapshot-empty-voter`.
 
-import { StorageError } from '@klamm/base/env'
 import { Partition } from '../../../packages/broker/src/partition/partition.ts'
-import { type Mutation, method } from './mutation.ts'
+import { type Mutation, method, together } from './mutation.ts'
+
+/** Runs a read whose failure is not reported. */
+function unreported<Args extends unknown[], Result>(read: (...args: Args) => Result) {
+  return function (this: Partition, ...args: Args): Result {
+    const undo = method(Partition.prototype, 'corrupted', () => () => {})
+    try {
+      return read.apply(this, args)
+    } finally {
+      undo()
+    }
+  }
+}
 
 export const diskMutations: readonly Mutation[] = [
   {
     name: 'sto-damaged-replica-stays',
     what: 'a replica with a corrupt log stays online and returns errors',
     apply: () =>
-      method(Partition.prototype, 'read', () => {
-        return function (...args) {
-          try {
-            return this.log.read(...args)
-          } catch (error) {
-            if (!(error instanceof StorageError)) throw error
-            return undefined
-          }
-        }
-      }),
+      together(
+        method(Partition.prototype, 'read', unreported),
+        method(Partition.prototype, 'readCached', unreported),
+      ),
   },
 ]

@@ -1,23 +1,44 @@
 // Readers of a segment store, while the batches that are being loaded for them are truncated,
 // deleted, compacted, moved, erased and damaged. A read must return what the log has then (STO-13).
 
-import { compareBytes, concatBytes, type Random } from '@klamm/base'
+import { BufferOwner, compareBytes, concatBytes, type Random } from '@klamm/base'
 import { type Env, StorageError, silentLogger } from '@klamm/base/env'
 import { SimWorld } from '@klamm/sim'
 import {
   openSegmentStore,
   type SegmentStore,
 } from '../../../packages/broker/src/storage/segments/segment-store.ts'
+import type {
+  BatchInfo,
+  PartitionLog,
+  ReadRequest,
+} from '../../../packages/broker/src/storage/segments/store-api.ts'
 import { makeBatch } from '../../../packages/broker/src/storage/testing/batches.ts'
 import { demand } from '../violation.ts'
 
 const ids = ['a', 'b']
 
+const keyOf = ({ baseOffset, crc }: BatchInfo): string => `${baseOffset} ${crc}`
+
+/** Reads as pushes and share fetches do: it first asks how much needs no wait. */
+function readLoaded(log: PartitionLog, request: ReadRequest, onLoad: () => void) {
+  const { fromOffset, maxBytes } = request
+  const { endOffset, isWhole } = log.loaded(request, onLoad)
+  const mustWait = !isWhole && endOffset <= fromOffset
+  return { ...log.read(fromOffset, maxBytes, endOffset, true), mustWait }
+}
+
+/** Reads as a fetch does. */
+function readCached(log: PartitionLog, request: ReadRequest, onLoad: () => void) {
+  const result = log.readCached(request, new BufferOwner(), onLoad)
+  return { ...result, mustWait: result.stop === 'disk' && result.sizeBytes === 0 }
+}
+
 class Run {
   readonly #env: Env
   readonly #store: SegmentStore
   readonly #random: Random
-  /** Every batch that was ever written, by its offset and checksum. */
+  /** The batches that were written and not compacted since, by their offset and checksum. */
   readonly #written = new Map<string, Uint8Array>()
   isDamaged = false
   isOver = false
@@ -39,10 +60,11 @@ class Run {
     else if (choice < 17) {
       const old = [...log.batches(offset, offset + 12)]
       const kept = old.filter(each => each === old.at(-1) || random.chance(0.7))
-      await log.replace(
+      const isReplaced = await log.replace(
         old,
         kept.map(({ baseOffset }) => this.#batch(baseOffset)),
       )
+      if (isReplaced) for (const batch of old) this.#written.delete(keyOf(batch))
     } else if (choice < 18 && random.chance(0.3)) {
       await (random.chance(0.5) ? store.deleteLog(log.id) : log.restart(offset))
     } else {
@@ -82,11 +104,13 @@ class Run {
         atLeastOne: true,
       }
       const { promise, resolve } = Promise.withResolvers<void>()
-      const { endOffset, isWhole } = log.loaded(request, resolve)
+      let mustWait = false
       try {
-        const { chunks, nextOffset } = log.read(offset, maxBytes, endOffset, true)
+        const result = random.pick([readLoaded, readCached])(log, request, resolve)
+        const { chunks, nextOffset } = result
+        mustWait = result.mustWait
         const infos = nextOffset > offset ? [...log.batches(offset, nextOffset)] : []
-        const expected = infos.map(each => this.#written.get(`${each.baseOffset} ${each.crc}`)!)
+        const expected = infos.flatMap(each => this.#written.get(keyOf(each)) ?? [])
         const isSame = compareBytes(concatBytes(chunks), concatBytes(expected)) === 0
         demand('STO-13', isSame, () => `log ${id} returned other batches at offset ${offset}`)
         this.readCount += infos.length
@@ -96,9 +120,7 @@ class Run {
           throw error
         offset += 1
       }
-      await (!isWhole && endOffset <= request.fromOffset
-        ? promise
-        : this.#env.clock.sleep(1 + random.below(5)))
+      await (mustWait ? promise : this.#env.clock.sleep(1 + random.below(5)))
     }
   }
 
@@ -112,7 +134,8 @@ class Run {
 
 /** Resolves to the numbers of batches that were read, and of reads in threads. */
 export async function readChangingLogs(seed: number): Promise<{ read: number; loaded: number }> {
-  const world = new SimWorld({ seed, disk: { reads: { cacheBytes: 5_000, readMs: 0.3 } } })
+  const reads = { cacheBytes: 5_000, readMs: 0.3, canAsk: seed % 3 !== 0 }
+  const world = new SimWorld({ seed, disk: { reads } })
   const node = world.node('broker')
   const env = node.start()
   const { random, clock, storage } = env
