@@ -47,6 +47,8 @@ export class BufferPool {
   #isShrinkDue = false
   /** The memory of the buffers that have been neither given back nor kept. */
   usedBytes = 0
+  /** The size of all buffers that have ever had an owner. */
+  takenBytes = 0
 
   constructor(options: BufferPoolOptions) {
     this.#options = options
@@ -57,6 +59,11 @@ export class BufferPool {
     return this.usedBytes + this.#spareBytes
   }
 
+  /** Whether a buffer of this size is worth an owner. */
+  reuses(byteLength: number): boolean {
+    return byteLength >= this.#options.minBytes
+  }
+
   /** The caller owns the result, and must overwrite each byte before it is exposed. */
   take(byteLength: number): Uint8Array<ArrayBuffer> {
     return this.adopt(this.allocate(byteLength))
@@ -64,8 +71,8 @@ export class BufferPool {
 
   /** Like `take`, but without an owner, for bytes that go to another thread or pool. */
   allocate(byteLength: number): Uint8Array<ArrayBuffer> {
-    const { minBytes, allocate } = this.#options
-    if (byteLength < minBytes) return new Uint8Array(allocate(byteLength))
+    const { allocate } = this.#options
+    if (!this.reuses(byteLength)) return new Uint8Array(allocate(byteLength))
     const step = 2 ** (31 - Math.clz32(byteLength)) / sizesPerDoubling
     const size = Math.ceil(byteLength / step) * step
     return new Uint8Array(this.#takeSpare(byteLength, size) ?? allocate(size), 0, byteLength)
@@ -73,11 +80,12 @@ export class BufferPool {
 
   /** Makes the caller the owner of `bytes`. No other view of their memory may be in use. */
   adopt<T extends Uint8Array>(bytes: T): T {
-    if (bytes.length < this.#options.minBytes) return bytes
+    if (!this.reuses(bytes.length)) return bytes
     const buffer: Tracked = bytes.buffer
     assert(buffer[usage] === undefined, 'a buffer must not be adopted twice')
     buffer[usage] = { pool: this, references: 1, pins: 0 }
     this.usedBytes += buffer.byteLength
+    this.takenBytes += buffer.byteLength
     return bytes
   }
 
@@ -88,10 +96,14 @@ export class BufferPool {
 
   /** Only for `release` and `unpin`. */
   giveBack(used: ArrayBuffer): void {
-    const { byteLength } = used
-    this.usedBytes -= byteLength
-    this.#spares.push(moved(used))
-    this.#spareBytes += byteLength
+    this.usedBytes -= used.byteLength
+    this.addSpare(moved(used))
+  }
+
+  /** `buffer` must have no views. */
+  addSpare(buffer: ArrayBuffer): void {
+    this.#spares.push(buffer)
+    this.#spareBytes += buffer.byteLength
     while (this.#spareBytes > this.#options.maxSpareBytes || this.#spares.length > maxSpareCount) {
       this.#freeOldest()
     }

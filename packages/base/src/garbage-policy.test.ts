@@ -9,6 +9,7 @@ class Thread {
   peak = 0
   /** What the process's other threads hold. */
   application = 0
+  pooledPerSecond = 0
   readonly #policy: GarbagePolicy
   readonly #heap: number
   readonly #backgroundMs: number
@@ -54,6 +55,7 @@ class Thread {
       activeMs: this.#activeMs,
       heapBytes: this.#heap * mebibyte,
       bufferBytes: this.#garbage * mebibyte,
+      pooledBytes: this.pooledPerSecond * mebibyte * (this.#nowMs / 1_000),
       residentBytes: () => (this.#resident + this.application) * mebibyte,
     }
   }
@@ -79,6 +81,14 @@ test('the memory of a burst is returned while small requests keep the thread bus
   expect(thread.actions.splice(0)).toContain('trim')
   thread.run(600, 0.5, 0.3)
   expect(thread.actions).not.toContain('trim')
+})
+
+test('a load that only reuses buffers is not interrupted by a trim', () => {
+  const thread = new Thread(20)
+  thread.pooledPerSecond = 100
+  thread.run(1, 0, 0)
+  thread.run(120, 0, 0.9)
+  expect(thread.actions).toEqual([])
 })
 
 test('a steady load of small requests is not taken for a burst that has ended', () => {

@@ -21,7 +21,10 @@ export interface MemorySample {
   /** For how long the event loop has been busy since the thread started. */
   readonly activeMs: number
   readonly heapBytes: number
+  /** Without those of the pool. */
   readonly bufferBytes: number
+  /** How much has been taken from the pool since the thread started. */
+  readonly pooledBytes: number
   /** The resident memory of the process. A function, because reading it costs system calls. */
   readonly residentBytes: () => number
 }
@@ -154,7 +157,7 @@ export class GarbagePolicy {
       this.#residentFloorBytes = sample.residentBytes()
     }
     if (start !== undefined && sample.nowMs - start.nowMs < quiet.ms) return false
-    const allocatedBytes = this.#allocatedBytes
+    const allocatedBytes = this.#allocatedBytes + sample.pooledBytes - (start ?? sample).pooledBytes
     this.#windowStart = sample
     this.#allocatedBytes = 0
     if (start === undefined) return false

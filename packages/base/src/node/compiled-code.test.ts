@@ -48,6 +48,16 @@ test('ignores and replaces a corrupt cache file', () => {
   expect(readFileSync(path)).not.toEqual(bytes)
 })
 
+test('a program that limits its young generation still reuses its cache', () => {
+  const limit = `require('${sources}young-generation.ts').limitYoungGeneration(0)`
+  file('body.cjs', `${limit}; console.log('done')`)
+  expect(run()).toBe('done')
+  const kept = keptFiles()
+  expect(kept).toHaveLength(1)
+  expect(run()).toBe('done')
+  expect(keptFiles()).toEqual(kept)
+})
+
 test('each command has its own cache file', () => {
   run('broker')
   run('topic')

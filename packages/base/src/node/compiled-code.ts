@@ -27,6 +27,7 @@ import { openCompileCache } from './compile-cache.ts'
 import { isBun } from './is-bun.ts'
 import { setTimeout } from './real-time.ts'
 import { systemCode } from './socket-errors.ts'
+import { withoutYoungLimit } from './young-generation.ts'
 
 /** A file's cached code, with a checksum of its source. V8 itself checks only the source length. */
 interface Compiled {
@@ -201,12 +202,12 @@ export class CompiledFiles {
     // Retain the cache entries of files that this run did not load, because another program with
     // the same entry file may need them. Drop the entries of files that no longer exist.
     const files = new Map([...this.#cache.files].filter(([path]) => existsSync(path)))
-    // Code that was compiled under other V8 flags would be rejected.
-    for (const [path, { script, sourceCrc }] of cachedDataVersionTag() === this.#flags
-      ? this.#loaded
-      : []) {
-      files.set(path, { sourceCrc, code: script.createCachedData() })
-    }
+    withoutYoungLimit(() => {
+      if (cachedDataVersionTag() !== this.#flags) return
+      for (const [path, { script, sourceCrc }] of this.#loaded) {
+        files.set(path, { sourceCrc, code: script.createCachedData() })
+      }
+    })
     const wholeRuns = (this.#hasNewCode ? 0 : this.#cache.wholeRuns) + (isWhole ? 1 : 0)
     const ours = { wholeRuns, flags: this.#flags, files }
     if (files.size > 0 && !shouldKeepTheirs(readCache(this.#cachePath), ours))

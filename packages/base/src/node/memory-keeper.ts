@@ -11,6 +11,13 @@ import { isBun } from './is-bun.ts'
 import { clearTimeout, performance, setTimeout, type Timeout } from './real-time.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { trimAllocator } from './trim-allocator.ts'
+import { limitYoungGeneration } from './young-generation.ts'
+
+export interface MemoryKeeperOptions extends GarbageLimits {
+  readonly buffers: BufferPool
+  /** The size at which V8's young generation stops growing. Only for Klamm's own processes. */
+  readonly youngBytes: number | undefined
+}
 
 let timer: Timeout | undefined
 
@@ -18,13 +25,14 @@ let timer: Timeout | undefined
  * Watches this thread until it exits; a second call replaces the first. Call it only in a thread
  * that runs nothing but a broker, because a collection can pause the thread.
  */
-export function keepMemory(limits: GarbageLimits, buffers: BufferPool): void {
+export function keepMemory({ buffers, youngBytes, ...limits }: MemoryKeeperOptions): void {
   // Bun's collector counts buffers, and also runs in an idle thread.
   if (isBun) return
   const policy = new GarbagePolicy(limits)
   // Only a full collection finalizes an object.
   const collections = new FinalizationRegistry<void>(() => policy.collectionEnded())
   const check = (): void => {
+    if (youngBytes !== undefined) limitYoungGeneration(youngBytes)
     const action = policy.decide(sample(buffers))
     if (action === 'start') {
       collections.register({}, undefined)
@@ -47,5 +55,6 @@ function sample(buffers: BufferPool) {
   const { used_heap_size: heapBytes, external_memory } = getHeapStatistics()
   const bufferBytes = external_memory - buffers.totalBytes
   const { active: activeMs } = performance.eventLoopUtilization()
-  return { nowMs: performance.now(), activeMs, heapBytes, bufferBytes, residentBytes }
+  const { takenBytes: pooledBytes } = buffers
+  return { nowMs: performance.now(), activeMs, heapBytes, bufferBytes, pooledBytes, residentBytes }
 }

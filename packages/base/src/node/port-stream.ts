@@ -26,6 +26,13 @@ const maxMessageBytes = 1 << 20
 
 interface StreamMessage {
   readonly data?: Uint8Array
+  /**
+   * Set if the sender's pool wants as much memory back as `data` has taken from it. V8 would
+   * answer each swing of a thread's memory with a full collection.
+   */
+  readonly wantsSpare?: boolean
+  /** The memory that is given back. */
+  readonly spares?: readonly ArrayBuffer[] | undefined
   /** Bytes delivered to the reader since the last acknowledgement. */
   readonly acked?: number
   readonly end?: true
@@ -54,6 +61,8 @@ export class PortStream implements ByteStream {
 
   #inbox: Uint8Array[] = []
   #toAckBytes = 0
+  /** They go with the next message. */
+  #spares: ArrayBuffer[] = []
   #closing: Closing | undefined
   #unreportedClose: Closing | undefined
 
@@ -128,7 +137,8 @@ export class PortStream implements ByteStream {
       const room = Math.min(this.#outboxBytes, windowBytes - this.#unackedBytes, maxMessageBytes)
       const data = this.#take(room)
       this.#unackedBytes += room
-      this.#post({ data, acked: this.#takeAck() }, [data.buffer])
+      const wantsSpare = this.#handlers?.buffers?.reuses(room) === true
+      this.#post({ data, wantsSpare, acked: this.#takeAck() }, [data.buffer])
     }
     if (this.#state === 'ending' && this.#outboxBytes === 0 && !this.#isEndSent) {
       this.#isEndSent = true
@@ -168,13 +178,21 @@ export class PortStream implements ByteStream {
   }
 
   #post(message: StreamMessage, transfer: readonly ArrayBuffer[] = []): void {
-    this.#port.postMessage(message, transfer)
+    const spares = this.#spares
+    if (spares.length === 0) this.#port.postMessage(message, transfer)
+    else {
+      this.#spares = []
+      this.#port.postMessage({ ...message, spares }, [...transfer, ...spares])
+    }
   }
 
   #onMessage(message: StreamMessage): void {
     if (this.#state === 'closed') return
     if (message.acked !== undefined && message.acked > 0) this.#onAck(message.acked)
+    const buffers = this.#handlers?.buffers
+    if (message.spares !== undefined) for (const spare of message.spares) buffers?.addSpare(spare)
     if (message.data !== undefined) {
+      if (message.wantsSpare && buffers) this.#spares.push(buffers.allocate(message.data.length).buffer)
       if (this.#state === 'open') this.#inbox.push(message.data)
       else this.#ack(message.data.length)
     }

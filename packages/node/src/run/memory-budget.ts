@@ -61,6 +61,14 @@ function semiSpaceMiB(placement: MemoryPlacement): number {
   return 2 ** Math.floor(Math.log2(totalBytesOf(placement, containerBytes()) / mebibyte / 48))
 }
 
+/** The size at which the young generation stops growing, if the broker has its own process. */
+export function youngGenerationBytes(placement: MemoryPlacement): number | undefined {
+  if (placement.mode === 'worker' || placement.mode === 'inline') return undefined
+  // It can double more than once between two checks, for which a small budget has no room.
+  const hasRoom = semiSpaceMiB(placement) > maxSemiSpaceMiB.process
+  return hasRoom ? 2 * maxSemiSpaceMiB.process * mebibyte : 0
+}
+
 /** The options of the worker thread that runs such a broker. */
 export function threadLimits(placement: MemoryPlacement): Pick<WorkerOptions, 'resourceLimits'> {
   // V8 takes a third of this limit for each half.

@@ -41,7 +41,7 @@ import { fullDiskAdvice } from '../directory/full-disk.ts'
 import { placeOf } from '../directory/place.ts'
 import { expiryNotices, type LoadedCertificates } from '../security/tls/expiry.ts'
 import { listenError } from './listen-error.ts'
-import { memoryBudget, thisMachine } from './memory-budget.ts'
+import { memoryBudget, thisMachine, youngGenerationBytes } from './memory-budget.ts'
 import type { NodeOptions } from './node-options.ts'
 
 /** The networks over which a broker is reached, apart from its client listeners. */
@@ -160,7 +160,9 @@ async function open(
     },
   )
   if (dataDirectory !== undefined) await clearFirstStartMarker(dataDirectory)
-  if (options.memory.mode !== 'inline') keepMemory(limits, buffers)
+  if (options.memory.mode !== 'inline') {
+    keepMemory({ ...limits, buffers, youngBytes: youngGenerationBytes(options.memory) })
+  }
   return broker
 }
 
