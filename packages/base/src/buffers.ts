@@ -97,7 +97,8 @@ export class BufferPool {
   /** Only for `release` and `unpin`. */
   giveBack(used: ArrayBuffer): void {
     this.usedBytes -= used.byteLength
-    this.addSpare(moved(used))
+    const spare = detach(used, used.byteLength)
+    if (spare !== undefined) this.addSpare(spare)
   }
 
   /** `buffer` must have no views. */
@@ -223,17 +224,23 @@ function giveBackIfUnused(bytes: Uint8Array, used: Usage): void {
   pool?.giveBack(bytes.buffer as ArrayBuffer)
 }
 
-/** Node 20 has no `transfer`. */
-type Transferable = ArrayBuffer & { transfer?(byteLength?: number): ArrayBuffer }
-declare function structuredClone<T>(value: T, options: { transfer: ArrayBuffer[] }): T
-
-/** The same memory under a new object. The views of the old one become empty. */
-function moved(buffer: Transferable): ArrayBuffer {
-  return buffer.transfer?.() ?? structuredClone(buffer, { transfer: [buffer] })
+/** Frees the memory at once, and empties its views. */
+export function freeBuffer(buffer: ArrayBuffer): void {
+  detach(buffer, 0)
 }
 
-/** Frees the memory at once, and empties its views. */
-export function freeBuffer(buffer: Transferable): void {
-  // A transferred buffer that the message does not refer to is dropped.
-  if (buffer.transfer?.(0) === undefined) structuredClone(0, { transfer: [buffer] })
+/** Node 20 has no `transfer`. */
+type Transferable = ArrayBuffer & { transfer?(byteLength: number): ArrayBuffer }
+declare function structuredClone<T>(value: T, options: { transfer: ArrayBuffer[] }): T
+
+/** Empties the views. Returns the same memory under a new object, unless `keptBytes` is 0. */
+function detach(buffer: Transferable, keptBytes: number): ArrayBuffer | undefined {
+  try {
+    if (buffer.transfer !== undefined) return buffer.transfer(keptBytes)
+    return structuredClone(keptBytes > 0 ? buffer : undefined, { transfer: [buffer] })
+  } catch (error) {
+    // The runtime may forbid it for a buffer of its own, such as a chunk of a TLS socket.
+    if (!['TypeError', 'DataCloneError'].includes((error as Error).name)) throw error
+    return undefined
+  }
 }

@@ -116,6 +116,7 @@ export function runRecordTask<T extends RecordTask>(
     if (!(error instanceof RecordsError)) throw error
     outcome = { error: error.errorName, message: error.message, recordErrors: [] }
   }
+  meter.output?.free()
   const { costBytes, decompressedBytes } = meter
   return { outcome: outcome as TaskOutcome<T> | undefined, costBytes, decompressedBytes }
 }
@@ -184,6 +185,8 @@ class CostMeter {
   decompressedBytes = 0
   /** The reason why Kafka's Java consumer could not decompress the batch, if there is one. */
   javaConsumerError: string | undefined
+  /** The decompressed records. No outcome refers to them. */
+  output: DecompressedOutput | undefined
   readonly #maxCostBytes: number
 
   constructor(maxCostBytes: number) {
@@ -210,6 +213,7 @@ class CostMeter {
     if (inputCostBytes > this.#maxCostBytes) return undefined
     const isLimited = this.#maxCostBytes < maxOpenedBatchBytes
     const output = new DecompressedOutput(isLimited ? this.#maxCostBytes : maxOpenedBatchBytes)
+    this.output = output
     let records: Uint8Array
     try {
       records = openedBytes(batch, header, output)

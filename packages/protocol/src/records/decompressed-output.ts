@@ -3,8 +3,12 @@
 // decode.
 
 import { Buffer } from 'node:buffer'
+import { freeBuffer } from '@klamm/base'
 import { frameCostBytes, freeFrameCostBytes } from './limits.ts'
 import { RecordsError } from './records-error.ts'
+
+/** Smaller buffers are cheap for the garbage collector. */
+const minFreedBytes = 8 * 1024
 
 export class DecompressedOutput {
   /**
@@ -14,6 +18,7 @@ export class DecompressedOutput {
   javaIncompatibility: string | undefined
   readonly #maxBytes: number
   readonly #parts: Uint8Array[] = []
+  #joined: Uint8Array | undefined
   #byteLength = 0
   #framesCostBytes = 0
   #failureCostBytes = 0
@@ -70,7 +75,19 @@ export class DecompressedOutput {
 
   bytes(): Uint8Array {
     const parts = this.#parts
-    return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts, this.#byteLength)
+    if (parts.length === 1) return parts[0] as Uint8Array
+    this.#joined = Buffer.concat(parts, this.#byteLength)
+    return this.#joined
+  }
+
+  /**
+   * Frees what a codec other than `none` has produced, which halves the cost of lz4 and snappy.
+   * All views of it become empty.
+   */
+  free(): void {
+    for (const { buffer, length } of this.#joined ? [...this.#parts, this.#joined] : this.#parts) {
+      if (length >= minFreedBytes && length === buffer.byteLength) freeBuffer(buffer as ArrayBuffer)
+    }
   }
 }
 
