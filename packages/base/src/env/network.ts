@@ -45,7 +45,10 @@ export interface ByteStream {
    * the same subject as Kafka prints it.
    */
   readonly certificateAlias?: string | undefined
-  /** Bytes accepted by `write` but not yet delivered to the other side. */
+  /**
+   * Bytes accepted by `write` that are not known to have reached the other side. Unless `write` has
+   * returned false, a stream may learn that only with the next response.
+   */
   readonly queuedBytes: number
   /**
    * Sets the handlers and starts delivering data. Must be called synchronously after obtaining the

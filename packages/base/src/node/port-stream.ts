@@ -35,6 +35,8 @@ interface StreamMessage {
   readonly spares?: readonly ArrayBuffer[] | undefined
   /** Bytes delivered to the reader since the last acknowledgement. */
   readonly acked?: number
+  /** Unless the sender may be waiting, an acknowledgement goes with the next message. */
+  readonly wantsAck?: boolean
   readonly end?: true
 }
 
@@ -61,6 +63,7 @@ export class PortStream implements ByteStream {
 
   #inbox: Uint8Array[] = []
   #toAckBytes = 0
+  #isAckWanted = false
   /** They go with the next message. */
   #spares: ArrayBuffer[] = []
   #closing: Closing | undefined
@@ -138,13 +141,16 @@ export class PortStream implements ByteStream {
       const data = this.#take(room)
       this.#unackedBytes += room
       const wantsSpare = this.#handlers?.buffers?.reuses(room) === true
-      this.#post({ data, wantsSpare, acked: this.#takeAck() }, [data.buffer])
+      const wantsAck = this.#mustDrain || this.queuedBytes >= highMarkBytes
+      this.#post({ data, wantsSpare, wantsAck, acked: this.#takeAck() }, [data.buffer])
     }
     if (this.#state === 'ending' && this.#outboxBytes === 0 && !this.#isEndSent) {
       this.#isEndSent = true
       this.#post({ acked: this.#takeAck(), end: true })
     }
+    if (!this.#isAckWanted) return
     if (this.#toAckBytes > 0) this.#post({ acked: this.#takeAck() })
+    this.#isAckWanted = this.#inbox.length > 0
   }
 
   /** Moves the next `count` bytes of the outbox into a transferable buffer. */
@@ -192,6 +198,7 @@ export class PortStream implements ByteStream {
     const buffers = this.#handlers?.buffers
     if (message.spares !== undefined) for (const spare of message.spares) buffers?.addSpare(spare)
     if (message.data !== undefined) {
+      this.#isAckWanted ||= message.wantsAck === true
       if (message.wantsSpare && buffers) this.#spares.push(buffers.allocate(message.data.length).buffer)
       if (this.#state === 'open') this.#inbox.push(message.data)
       else this.#ack(message.data.length)
@@ -210,7 +217,7 @@ export class PortStream implements ByteStream {
 
   #ack(bytes: number): void {
     this.#toAckBytes += bytes
-    this.#scheduleFlush()
+    if (this.#isAckWanted) this.#scheduleFlush()
   }
 
   #deliver(): void {

@@ -54,7 +54,7 @@ export interface LmdbEngineOptions {
  * result is cached for `freeBytesCacheMs`. No disk can fill that much space so quickly.
  */
 const ampleFreeBytes = 1024 ** 3
-const freeBytesCacheMs = 10
+const freeBytesCacheMs = 50
 
 /** Opens a storage engine on a data directory. Only one engine at a time can use a directory. */
 export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
