@@ -24,10 +24,6 @@ export async function drainBacklogs(seed: number): Promise<void> {
   await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
   const env = world.node('client').start()
   const kafka = new Kafka({ brokers: 'broker-1:9092', env, logger: 'silent' })
-  const diskReads = (): number => {
-    const { count = 0, blockingCount = 0 } = cluster.broker(1)?.report().disk.reads ?? {}
-    return count + blockingCount
-  }
   const run = async (): Promise<void> => {
     const { signal } = new AbortController()
     const connection = await RawConnection.open(env.network, cluster.address(1), signal)
@@ -38,15 +34,12 @@ export async function drainBacklogs(seed: number): Promise<void> {
     for (let round = 0; round < 3; round++) {
       const settings = settingsOf(random)
       const backlog = await fill(kafka, `backlog-${round}`, settings, random)
-      const before = diskReads()
       const fetches = await drain(link, backlog, settings)
-      const usedDisk = diskReads() > before
       await backlog.close()
       const { maxWaitMs } = settings
       if (maxWaitMs === 0) continue
-      // A fetch that has paused, for the disk or after a large read, does not wait for minBytes.
-      const wrong = fetches.find(({ hadBacklog, elapsedMs, sizeBytes }) =>
-        elapsedMs >= maxWaitMs ? hadBacklog : !hadBacklog && !usedDisk && sizeBytes < 500_000,
+      const wrong = fetches.find(
+        ({ hadBacklog, elapsedMs }) => elapsedMs >= maxWaitMs === hadBacklog,
       )
       demand('STO-15', !wrong, () => JSON.stringify({ wrong, settings, reads, storeSizes }))
     }

@@ -199,7 +199,8 @@ export class PortStream implements ByteStream {
     if (message.spares !== undefined) for (const spare of message.spares) buffers?.addSpare(spare)
     if (message.data !== undefined) {
       this.#isAckWanted ||= message.wantsAck === true
-      if (message.wantsSpare && buffers) this.#spares.push(buffers.allocate(message.data.length).buffer)
+      if (message.wantsSpare && buffers)
+        this.#spares.push(buffers.allocate(message.data.length).buffer)
       if (this.#state === 'open') this.#inbox.push(message.data)
       else this.#ack(message.data.length)
     }

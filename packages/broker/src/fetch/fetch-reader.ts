@@ -24,8 +24,7 @@ export class FetchReader {
   /** The same while its pass is paused. */
   #endPause: (() => void) | undefined
   /**
-   * True if the fetch must respond now, even without records. There are three causes:
-   * - Its pass has paused, so it is behind, and may have missed a change of an earlier partition.
+   * True if the fetch must respond now, even without records. There are two causes:
    * - A partition's log start offset has advanced, and followers need the new value.
    * - The follower has asked for an immediate response, so that it can fetch more partitions.
    */
@@ -50,7 +49,9 @@ export class FetchReader {
     for (;;) {
       const pass = new ReadPass(this.#options, this.#partitionReads, owner)
       const startMs = clock.monotonicMs()
+      let hasPaused = false
       for (let step = this.#advance(pass, 0); step !== 'done'; ) {
+        hasPaused = true
         const { readBytes } = pass
         memory?.changed(readBytes)
         await this.#pause(step, readBytes === 0 ? undefined : startMs + diskWaitMs)
@@ -67,8 +68,10 @@ export class FetchReader {
       }
       // A fetch that waits for new records holds none in memory.
       owner[Symbol.dispose]()
-      if (goesOn) await this.#waitForUpdate(Math.min(remainingMs, pass.throttleWaitMs))
-      else isCertain = await confirmNotFenced(signal)
+      if (!goesOn) isCertain = await confirmNotFenced(signal)
+      else if (!hasPaused || !data.some(isOutdated)) {
+        await this.#waitForUpdate(Math.min(remainingMs, pass.throttleWaitMs))
+      }
     }
   }
 
@@ -95,7 +98,6 @@ export class FetchReader {
 
   #pause(reason: 'turn' | 'disk', untilMs: number | undefined): Promise<void> {
     const { clock, signal } = this.#options
-    this.#isReleased = true
     return new Promise(resolve => {
       let timer: Timer | undefined
       const done = (): void => {
@@ -219,6 +221,12 @@ export class FetchReader {
       }
     })
   }
+}
+
+/** Whether the partition has changed since it was read. During a pause, no change wakes a fetch. */
+function isOutdated({ located, highWatermark, lastStableOffset }: FetchedData): boolean {
+  const log = located.partition?.readable()
+  return log?.highWatermark !== highWatermark || log.lastStableOffset !== lastStableOffset
 }
 
 function isOutOfRange({ error }: FetchedData): boolean {

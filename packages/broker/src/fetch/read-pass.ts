@@ -10,7 +10,7 @@ import { noLeader } from '../metadata/index.ts'
 import type { Located } from '../partition/lookup.ts'
 import type { Partition } from '../partition/partition.ts'
 import { readRemote } from '../partition/remote-log.ts'
-import type { ReadRequest } from '../storage/segments/store-api.ts'
+import { type CachedRead, type ReadRequest, turnBytes } from '../storage/segments/store-api.ts'
 import type { FetchPartition } from './core/fetch-session.ts'
 import { ReadPlan } from './core/read-plan.ts'
 import { preferredReadReplica } from './core/read-replica.ts'
@@ -32,8 +32,6 @@ export interface PartitionRead {
   readonly verdict: { readonly error: ErrorName; readonly end: EpochEnd | undefined } | undefined
 }
 
-/** After this much work on the page cache, which takes about 1 ms, other requests get a turn. */
-const turnBytes = 1024 * 1024
 /** How much of the following partitions a miss has loaded. Other readers wait behind that. */
 const lookAheadBytes = 8 * 1024 * 1024
 
@@ -52,6 +50,8 @@ export class ReadPass {
   /** The loads of the partitions before this position have been started. 0 until a miss. */
   #loadedEnd = 0
   #turnBytes = 0
+  /** What earlier turns have read of the next partition, and its log's count at that time. */
+  #begun: (CachedRead & { readonly truncationCount: number }) | undefined
 
   /** `reads` may grow while the pass is paused. */
   constructor(options: FetchReaderOptions, reads: readonly PartitionRead[], owner: BufferOwner) {
@@ -62,7 +62,7 @@ export class ReadPass {
   }
 
   get readBytes(): number {
-    return this.#plan.readBytes
+    return this.#plan.readBytes + (this.#begun?.sizeBytes ?? 0)
   }
 
   /** Whether the response must not wait for more records. */
@@ -85,7 +85,8 @@ export class ReadPass {
       if (this.#turnBytes >= turnBytes) return 'turn'
       const reading = this.#reads[this.data.length] as PartitionRead
       const fetched = this.#read(reading, this.#hasNews ? undefined : onLoad)
-      if (fetched === undefined) return 'disk'
+      if (typeof fetched === 'string') return fetched
+      this.#begun = undefined
       const { error, divergingEpoch, preferredReadReplica } = fetched
       if (error !== 'NONE' || divergingEpoch !== undefined) this.#hasNews = true
       if (preferredReadReplica >= 0) this.#hasNews = true
@@ -95,11 +96,10 @@ export class ReadPass {
     return 'done'
   }
 
-  /** Undefined if the pass is to wait for `onLoad`. */
   #read(
     { request, located, verdict }: PartitionRead,
     onLoad: (() => void) | undefined,
-  ): FetchedData | undefined {
+  ): FetchedData | 'turn' | 'disk' {
     const { partition } = located
     const refusal = this.#refusal(request, located)
     if (refusal !== undefined) return refused(located, refusal)
@@ -123,14 +123,23 @@ export class ReadPass {
     if (fromOffset < log.logStartOffset) return this.#readRemote(step, located, partition)
     // A pass that does not wait would otherwise start loads for all its partitions.
     const isBeyondLoads = this.#loadedEnd > 0 && this.data.length >= this.#loadedEnd
-    if (isBeyondLoads && onLoad === undefined && !partition.log.isInMemory(fromOffset)) {
+    if (
+      isBeyondLoads &&
+      !this.#begun &&
+      onLoad === undefined &&
+      !partition.log.isInMemory(fromOffset)
+    ) {
       this.#plan.read(0, true)
       return found(located, partition, noChunks, 0)
     }
-    const result = partition.readCached(step, this.#owner, onLoad)
+    if (this.#begun?.truncationCount !== partition.log.truncationCount) this.#begun = undefined
+    const takenBytes = this.#begun?.sizeBytes ?? 0
+    const result = this.#readOn(partition, step, onLoad)
     if (result === undefined) return emptyResult(located, 'KAFKA_STORAGE_ERROR')
     if (result.stop === 'disk') this.#lookAhead()
-    if (result.stop === 'disk' && result.sizeBytes === 0 && onLoad !== undefined) return undefined
+    // `onLoad` is registered only by a read that has returned nothing.
+    if (result.stop === 'disk' && onLoad) return result.sizeBytes === takenBytes ? 'disk' : 'turn'
+    if (result.stop === 'cost') return 'turn'
     const mayGoOn = result.costBytes === 0 || partition.log.allowance.mayRead(true)
     this.#turnBytes += mayGoOn ? result.costBytes : turnBytes
     const { chunks, sizeBytes } = this.#take(step, partition, result, result.stop !== 'end')
@@ -141,13 +150,35 @@ export class ReadPass {
     return found(located, partition, chunks, sizeBytes, aborted)
   }
 
+  /** Goes on with the read that an earlier turn has begun, or begins one. */
+  #readOn(
+    partition: Partition,
+    step: ReadRequest,
+    onLoad: (() => void) | undefined,
+  ): CachedRead | undefined {
+    const begun = this.#begun
+    const { truncationCount } = partition.log
+    const rest = begun && {
+      fromOffset: begun.nextOffset,
+      takenBytes: begun.sizeBytes,
+      atLeastOne: false,
+    }
+    let read = partition.readCached(rest ? { ...step, ...rest } : step, this.#owner, onLoad)
+    if (read !== undefined && begun !== undefined) {
+      const chunks = [...begun.chunks, ...read.chunks]
+      read = { ...read, chunks, sizeBytes: begun.sizeBytes + read.sizeBytes }
+    }
+    this.#begun = read && read.sizeBytes > 0 ? { ...read, truncationCount } : undefined
+    return read
+  }
+
   /** After a miss, has the following partitions loaded too, so that the disk gets them together. */
   #lookAhead(): void {
     if (this.data.length < this.#loadedEnd) return
     const maxBytes = Math.min(lookAheadBytes, this.#plan.remainingBytes)
     const plan = new ReadPlan({ ...this.#options.limits, maxBytes })
-    this.#loadedEnd = this.data.length
-    do {
+    this.#loadedEnd = this.data.length + 1
+    while (plan.remainingBytes > 0 && this.#loadedEnd < this.#reads.length) {
       const { request, located, verdict } = this.#reads[this.#loadedEnd++] as PartitionRead
       const { partition } = located
       const log = verdict === undefined ? partition?.readable() : undefined
@@ -156,7 +187,7 @@ export class ReadPass {
       if (step.kind !== 'read' || step.fromOffset < log.logStartOffset) continue
       if (this.#refusal(request, located) !== undefined || this.#isThrottled(partition)) continue
       plan.read(partition.log.loadAhead(step))
-    } while (plan.remainingBytes > 0 && this.#loadedEnd < this.#reads.length)
+    }
   }
 
   #refusal({ topicName, partitionIndex }: FetchPartition, located: Located): ErrorName | undefined {

@@ -1,6 +1,7 @@
 // Brings parts of the values of an LMDB file into the page cache. The disk gets all requests at
 // once: first those for the leaves, and then those for the values that they point to.
 
+import { readSync } from 'node:fs'
 import type { ValuePart } from '@klamm/base/env'
 import { uninitialized } from '../uninitialized.ts'
 import { pageCache } from './page-cache.ts'
@@ -36,7 +37,9 @@ export function loadParts(file: ReadableFile, parts: readonly Omit<ValuePart, 'n
   }
   if (cache !== undefined) request(({ key }) => reader.locateLeaf(key))
   for (const { start, end } of request(part => reader.locate(part))) {
-    file.read(start, scratch.subarray(0, end - start))
+    // After advice, waiting for the last byte saves a copy.
+    const from = cache === undefined ? start : end - 1
+    readSync(file.descriptor, scratch, 0, end - from, from)
   }
 }
 

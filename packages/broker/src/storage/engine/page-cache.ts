@@ -46,10 +46,15 @@ function open(): PageCache | undefined {
   }
   return {
     read(descriptor, position, base) {
-      using _ = uninterrupted()
-      const count = preadv2(descriptor, { base, length: base.length }, 1, position, noWait)
-      if (count === base.length) return 'copied'
-      return count === -1 && refusals.includes(libc.errno()) ? 'unknown' : 'uncached'
+      // The bundle's `using` would cost a third of the call.
+      const section = uninterrupted()
+      try {
+        const count = preadv2(descriptor, { base, length: base.length }, 1, position, noWait)
+        if (count === base.length) return 'copied'
+        return count === -1 && refusals.includes(libc.errno()) ? 'unknown' : 'uncached'
+      } finally {
+        section[Symbol.dispose]()
+      }
     },
     willNeed: (descriptor, position, length) =>
       advise(descriptor, position, length, advice.willNeed),

@@ -20,7 +20,14 @@ import {
   type Selection,
   selectBatches,
 } from './select-batches.ts'
-import type { CachedRead, Loaded, ReadAllowance, ReadCounts, ReadRequest } from './store-api.ts'
+import {
+  type CachedRead,
+  type Loaded,
+  type ReadAllowance,
+  type ReadCounts,
+  type ReadRequest,
+  turnBytes,
+} from './store-api.ts'
 import { storedBatches } from './stored-batch.ts'
 
 /** With this many loads waiting, a reader waits for the oldest instead of adding its own. */
@@ -28,6 +35,7 @@ const maxWaitingLoads = 4_096
 /** `loadLeaves` covers this many keys, which fill several leaves. */
 const keysOfLeaves = 256
 
+const pageBytes = 4_096
 const oneByte = new Uint8Array(1)
 
 export interface LoaderOptions extends Omit<LoadQueueOptions, 'maxRunning'> {
@@ -62,7 +70,9 @@ export class BatchLoader {
   read(log: LogState, request: ReadRequest, owner: BufferOwner, onLoad: () => void): CachedRead {
     const { segments, buffers } = this.#options
     const [{ index }, where] = [log, `log ${log.id}`]
-    const selection = this.#select(index, request)
+    const { maxBytes, takenBytes = 0 } = request
+    const rest = takenBytes === 0 ? request : { ...request, maxBytes: maxBytes - takenBytes }
+    const selection = this.#select(index, rest, turnBytes)
     let missed: Run | undefined
     const copy = (run: Run, target: Uint8Array): boolean => {
       const offset = offsetOf(index, selection, request, run)
@@ -77,7 +87,7 @@ export class BatchLoader {
     const hasMissed = missed !== undefined || selection.stop === 'page'
     const load = this.#afterRead(log, request, nextOffset, hasMissed)
     if (chunks.length === 0) load?.waiting.add(onLoad)
-    const stop = hasMissed ? 'disk' : selection.stop === 'end' ? 'end' : 'limit'
+    const stop = missed !== undefined || selection.stop === 'page' ? 'disk' : selection.stop
     const costBytes = chunks.length === 0 ? 0 : selection.costBytes
     return { chunks, sizeBytes: totalBytes(chunks), nextOffset, stop, costBytes }
   }
@@ -86,7 +96,7 @@ export class BatchLoader {
   loaded(log: LogState, request: ReadRequest, onLoad: () => void): Loaded {
     if (!this.isOn) return { endOffset: request.endOffset, isWhole: true }
     const { index } = log
-    const selection = this.#select(index, request)
+    const selection = this.#select(index, request, maxCostBytes)
     const missed = runsOf(index, selection.rows).find(run => {
       const offset = offsetOf(index, selection, request, run)
       const result = this.#probe(index, offset, run)
@@ -150,13 +160,14 @@ export class BatchLoader {
     this.#queue.close()
   }
 
-  #select(index: BatchIndex, request: ReadRequest): Selection {
+  #select(index: BatchIndex, request: ReadRequest, costLimit: number): Selection {
     if (!this.isOn) return selectBatches(index, request)
-    return selectBatches(index, request, offset => {
+    const hasPage = (offset: number): boolean => {
       const result = this.#restorePage(index, offset)
       const isFirst = offset === request.fromOffset
       return result === 'copied' || this.#mayWait(index, offset, isFirst, result)
-    })
+    }
+    return selectBatches(index, request, hasPage, costLimit)
   }
 
   #restorePage(index: BatchIndex, offset: number): CopyResult {
@@ -182,7 +193,7 @@ export class BatchLoader {
   #probe(index: BatchIndex, offset: number, run: Run): CopyResult {
     const part = partOf(run)
     const result = this.#copyCached(index, offset, part, oneByte)
-    if (result !== 'copied' || run.length <= costPerReadBytes) return result
+    if (result !== 'copied' || run.length <= pageBytes) return result
     return this.#copyCached(index, offset, { ...part, from: run.from + run.length - 1 }, oneByte)
   }
 
@@ -236,6 +247,7 @@ export class BatchLoader {
       index,
       request,
       () => false,
+      maxCostBytes,
     )
     const needsPage = stop === 'page' && rows.length === 0
     const [run] = runsOf(index, rows.slice(0, 1))
@@ -252,7 +264,7 @@ export class BatchLoader {
       step = page === undefined ? 'end' : 'batches'
       if (page !== undefined) return [pagePart(page)]
       const wanted = needsPage ? request : { ...request, endOffset: load.to }
-      const selection = selectBatches(index, wanted, offset => offset === from)
+      const selection = selectBatches(index, wanted, offset => offset === from, maxCostBytes)
       load.to = Math.max(from + 1, selection.nextOffset)
       load.sizeBytes = selection.sizeBytes
       load.batchCount = selection.rows.length

@@ -19,8 +19,12 @@ const shareOfLiveBytes = 1 / 16
 /** Each roll costs several flushes and a checkpoint of the batch index. */
 const minRollBytes = 32 * 1024 * 1024
 
+/** A read asks for the same name many times, and a new string would have to be hashed again. */
+let lastName = { id: -1, name: '' }
+
 export function segmentName(id: number): string {
-  return `${prefix}${`${id}`.padStart(10, '0')}`
+  if (id !== lastName.id) lastName = { id, name: `${prefix}${`${id}`.padStart(10, '0')}` }
+  return lastName.name
 }
 
 /**

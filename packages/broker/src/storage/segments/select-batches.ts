@@ -7,8 +7,8 @@ import { segmentName, sequenceKey } from './segments.ts'
 import type { ReadRequest } from './store-api.ts'
 
 /** Looking up a place and asking the kernel for it takes as long as copying this many bytes. */
-export const costPerReadBytes = 4 * 1024
-/** What one read or load takes from the segments. Copying and verifying it takes about 3 ms. */
+export const costPerReadBytes = 16 * 1024
+/** What one load takes from the segments. Other readers wait for 32 ms of a cloud volume. */
 export const maxCostBytes = 4 * 1024 * 1024
 
 export interface Selection {
@@ -18,21 +18,22 @@ export interface Selection {
   /** The work of reading those that are not in memory. */
   readonly costBytes: number
   readonly nextOffset: number
-  /** What has ended it: the end offset, `maxBytes`, `maxCostBytes`, or a missing index page. */
+  /** What has ended it: the end offset, `maxBytes`, the cost, or a missing index page. */
   readonly stop: 'end' | 'limit' | 'cost' | 'page'
 }
 
-/**
- * `hasPage` is asked before an index page with the offset would be read from its file. Without it,
- * the cost is not limited either.
- */
+/** `hasPage` is asked before an index page with the offset would be read from its file. */
 export function selectBatches(
   index: BatchIndex,
   { fromOffset, endOffset, maxBytes, atLeastOne }: ReadRequest,
   hasPage?: (offset: number) => boolean,
+  costLimit: number = Number.POSITIVE_INFINITY,
 ): Selection {
   const rows: number[] = []
-  let [sizeBytes, costBytes, nextOffset, sequence] = [0, 0, fromOffset, -1]
+  let sizeBytes = 0
+  let costBytes = 0
+  let nextOffset = fromOffset
+  let sequence = -1
   const end = (stop: Selection['stop']): Selection => {
     return { rows, sizeBytes, costBytes, nextOffset, stop }
   }
@@ -42,7 +43,7 @@ export function selectBatches(
     // These come first, because the next row may be on a page that is not loaded.
     if (nextOffset >= endOffset) break
     if (sizeBytes > 0 && sizeBytes >= maxBytes) return end('limit')
-    if (hasPage !== undefined && costBytes >= maxCostBytes) return end('cost')
+    if (costBytes >= costLimit) return end('cost')
     if (index.isEvicted(n) && hasPage?.(nextOffset) === false) return end('page')
     const lastOffset = index.lastOffset(n)
     if (lastOffset >= endOffset) break
@@ -76,7 +77,9 @@ export function runsOf(index: BatchIndex, rows: readonly number[]): Run[] {
   for (let i = 0; i < rows.length; i++) {
     const n = rows[i] as number
     if (index.appended(n) !== undefined) continue
-    const [sequence, from, length] = [index.sequence(n), index.offsetInValue(n), index.sizeOf(n)]
+    const sequence = index.sequence(n)
+    const from = index.offsetInValue(n)
+    const length = index.sizeOf(n)
     if (last?.end === i && last.sequence === sequence && last.from + last.length === from) {
       last.end += 1
       last.length += length

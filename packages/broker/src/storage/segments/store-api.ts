@@ -55,9 +55,15 @@ export interface ReadResult {
   readonly nextOffset: number
 }
 
+/**
+ * The work on the page cache after which other requests get a turn; under 1 ms. With a turn for
+ * each MiB, sends beside a replay take three times as long (`npm run bench -- cold-reads`).
+ */
+export const turnBytes = 256 * 1024
+
 export interface CachedRead extends ReadResult {
-  /** What has ended it: the end offset, a size limit, or a batch that is being loaded. */
-  readonly stop: 'end' | 'limit' | 'disk'
+  /** What has ended it: the end offset, `maxBytes`, `turnBytes`, or a batch that is being loaded. */
+  readonly stop: 'end' | 'limit' | 'cost' | 'disk'
   /** The work of reading from the page cache, as the number of bytes that take as long to copy. */
   readonly costBytes: number
 }
@@ -68,6 +74,8 @@ export interface ReadRequest {
   readonly maxBytes: number
   readonly endOffset: number
   readonly atLeastOne: boolean
+  /** Only for `readCached`: how much of `maxBytes` the earlier turns of this read have returned. */
+  readonly takenBytes?: number
 }
 
 export interface Loaded {
