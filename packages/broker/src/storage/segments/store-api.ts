@@ -62,7 +62,7 @@ export interface ReadResult {
 export const turnBytes = 256 * 1024
 
 export interface CachedRead extends ReadResult {
-  /** What has ended it: the end offset, `maxBytes`, `turnBytes`, or a batch that is being loaded. */
+  /** What has ended it: the end offset, `maxBytes`, `turnBytes`, or a batch that is missing. */
   readonly stop: 'end' | 'limit' | 'cost' | 'disk'
   /** The work of reading from the page cache, as the number of bytes that take as long to copy. */
   readonly costBytes: number
