@@ -237,7 +237,10 @@ declare function structuredClone<T>(value: T, options: { transfer: ArrayBuffer[]
 function detach(buffer: Transferable, keptBytes: number): ArrayBuffer | undefined {
   try {
     if (buffer.transfer !== undefined) return buffer.transfer(keptBytes)
-    return structuredClone(keptBytes > 0 ? buffer : undefined, { transfer: [buffer] })
+    // A test environment may lack it, or have replaced it with a function that only copies.
+    if (typeof structuredClone !== 'function') return undefined
+    const moved = structuredClone(keptBytes > 0 ? buffer : null, { transfer: [buffer] })
+    return buffer.byteLength === 0 ? (moved ?? undefined) : undefined
   } catch (error) {
     // The runtime may forbid it for a buffer of its own, such as a chunk of a TLS socket.
     if (!['TypeError', 'DataCloneError'].includes((error as Error).name)) throw error
