@@ -242,14 +242,3 @@ int posix_fadvise(int fd, off_t at, off_t n, int how) { ADVICE(posix_fadvise, (f
 int posix_fadvise64(int fd, off64_t at, off64_t n, int how) {
   ADVICE(posix_fadvise64, (fd, at, n, how));
 }
-
-// koffi looks functions up in the handle of libc.so.6, which bypasses LD_PRELOAD. So it gets this
-// library's handle, in which a lookup finds the wrappers first, and then the rest of glibc.
-void *dlopen(const char *name, int flags) {
-  static __typeof__(dlopen) *next;
-  if (next == NULL) next = dlsym(RTLD_NEXT, "dlopen");
-  static Dl_info self;
-  if (name != NULL && strcmp(name, "libc.so.6") == 0 && dladdr(&self, &self)) name = self.dli_fname;
-  // This must compile to a jump, because glibc uses the search path of its caller.
-  return next(name, flags);
-}
