@@ -59,7 +59,8 @@ test.each(hasOtherNodes ? [oldestNode, newestNode] : [process.versions.node])(
     closeSync(output)
     const exited = once(child, 'exit')
     const trace = (): string => readFileSync(join(cwd, 'trace'), 'utf8')
-    const countSoFar = (): number => trace().split('Mark-Compact').length - 1
+    // Those with `(reduce)` shrink the heap of a thread that has become idle, whatever the bytes.
+    const countSoFar = (): number => trace().match(/Mark-Compact \d/g)?.length ?? 0
     const brokers = await eventually(async () => /ready (\S+)\n/.exec(trace())?.[1], 'the brokers')
     const kafka = new Kafka({ brokers: brokers.split(','), logger: 'silent' })
     {
@@ -77,7 +78,7 @@ test.each(hasOtherNodes ? [oldestNode, newestNode] : [process.versions.node])(
     await exited
 
     console.log(`full collections on Node ${version}:`, { producing, consuming })
-    expect(trace(), 'the trace must have the expected form').toContain(' ms: Scavenge')
+    expect(trace(), 'the trace must have the expected form').toMatch(/ ms: Scavenge \d/)
     expect.soft(producing).toBeLessThanOrEqual(maxCollections.producing)
     expect.soft(consuming).toBeLessThanOrEqual(maxCollections.consuming)
   },
