@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { parseArgs } from 'node:util'
 import { textTable } from '@klamm/base'
+import { collectByAllMemory } from '@klamm/base/collector'
 import { medianOf, numberText } from './report.ts'
 import { appendToFile, appendToStore, openBoth, received } from './segment-store.ts'
 
@@ -30,6 +31,7 @@ interface Turn {
 }
 
 // As brokers do: what is measured is theirs.
+collectByAllMemory()
 await benchEndurance()
 process.exit()
 

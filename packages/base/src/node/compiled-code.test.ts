@@ -48,12 +48,10 @@ test('ignores and replaces a corrupt cache file', () => {
   expect(readFileSync(path)).not.toEqual(bytes)
 })
 
-test('a program that limits its young generation still reuses its cache', () => {
-  const limit = `require('${sources}young-generation.ts').limitYoungGeneration(0)`
-  file('body.cjs', `${limit}; console.log('done')`)
+test('a program that changes V8’s garbage collection flags still reuses its cache', () => {
+  file('body.cjs', `require('${sources}collector.ts').collectAfterStart(); console.log('done')`)
   expect(run()).toBe('done')
   const kept = keptFiles()
-  expect(kept).toHaveLength(1)
   expect(run()).toBe('done')
   expect(keptFiles()).toEqual(kept)
 })

@@ -23,11 +23,11 @@ import { fileURLToPath } from 'node:url'
 import { cachedDataVersionTag, deserialize, serialize } from 'node:v8'
 import { Script } from 'node:vm'
 import { crc32 } from 'node:zlib'
+import { withDefaultV8Flags } from './collector.ts'
 import { openCompileCache } from './compile-cache.ts'
 import { isBun } from './is-bun.ts'
 import { setTimeout } from './real-time.ts'
 import { systemCode } from './socket-errors.ts'
-import { withoutYoungLimit } from './young-generation.ts'
 
 /** A file's cached code, with a checksum of its source. V8 itself checks only the source length. */
 interface Compiled {
@@ -202,12 +202,14 @@ export class CompiledFiles {
     // Retain the cache entries of files that this run did not load, because another program with
     // the same entry file may need them. Drop the entries of files that no longer exist.
     const files = new Map([...this.#cache.files].filter(([path]) => existsSync(path)))
-    withoutYoungLimit(() => {
+    const compile = (): void => {
       if (cachedDataVersionTag() !== this.#flags) return
       for (const [path, { script, sourceCrc }] of this.#loaded) {
         files.set(path, { sourceCrc, code: script.createCachedData() })
       }
-    })
+    }
+    if (cachedDataVersionTag() === this.#flags) compile()
+    else withDefaultV8Flags(compile)
     const wholeRuns = (this.#hasNewCode ? 0 : this.#cache.wholeRuns) + (isWhole ? 1 : 0)
     const ours = { wholeRuns, flags: this.#flags, files }
     if (files.size > 0 && !shouldKeepTheirs(readCache(this.#cachePath), ours))

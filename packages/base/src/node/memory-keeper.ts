@@ -7,16 +7,16 @@ import { getHeapStatistics } from 'node:v8'
 import type { BufferPool } from '../buffers.ts'
 import { type GarbageLimits, GarbagePolicy } from '../garbage-policy.ts'
 import { collectGarbage, startCollection } from './collect-garbage.ts'
+import { limitYoungGeneration } from './collector.ts'
 import { isBun } from './is-bun.ts'
 import { clearTimeout, performance, setTimeout, type Timeout } from './real-time.ts'
 import { residentBytes } from './resident-bytes.ts'
 import { trimAllocator } from './trim-allocator.ts'
-import { limitYoungGeneration } from './young-generation.ts'
 
 export interface MemoryKeeperOptions extends GarbageLimits {
   readonly buffers: BufferPool
-  /** The size at which V8's young generation stops growing. Only for Klamm's own processes. */
-  readonly youngBytes: number | undefined
+  /** The size at which V8's young generation stops growing, in Klamm's own processes. */
+  readonly youngBytes: number
 }
 
 let timer: Timeout | undefined
@@ -32,7 +32,7 @@ export function keepMemory({ buffers, youngBytes, ...limits }: MemoryKeeperOptio
   // Only a full collection finalizes an object.
   const collections = new FinalizationRegistry<void>(() => policy.collectionEnded())
   const check = (): void => {
-    if (youngBytes !== undefined) limitYoungGeneration(youngBytes)
+    limitYoungGeneration(youngBytes)
     const action = policy.decide(sample(buffers))
     if (action === 'start') {
       collections.register({}, undefined)

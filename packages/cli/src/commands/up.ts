@@ -1,5 +1,6 @@
 // klamm up: runs a cluster on this machine in the foreground, until Ctrl-C or SIGTERM.
 
+import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/node'
 import { type Tuning, tuningOf } from '@klamm/broker/config'
@@ -156,6 +157,7 @@ async function up(options: UpOptions): Promise<void> {
     users,
     ...(options.allowUnauthenticated && { allowUnauthenticated: true }),
   })
+  collectByAllMemory()
   try {
     await cluster.serveMetrics(options.metricsPort)
     await using web = await serveConsole(cluster, options)

@@ -2,6 +2,7 @@
 
 import { once } from 'node:events'
 import { dirname } from 'node:path'
+import { collectByAllMemory } from '@klamm/base/collector'
 import { nodeClock, ownMessage } from '@klamm/base/node'
 import { removeIfAbandoned } from '@klamm/node/directory/temporary-directory'
 import { brokerSockets } from './broker-sockets.ts'
@@ -57,6 +58,7 @@ export async function runProcess(): Promise<void> {
   if (!process.connected) await exit(data)
 
   await runNode(parent, options, brokerSockets(socketDirectory))
+  collectByAllMemory()
 }
 
 /**

@@ -61,9 +61,8 @@ function semiSpaceMiB(placement: MemoryPlacement): number {
   return 2 ** Math.floor(Math.log2(totalBytesOf(placement, containerBytes()) / mebibyte / 48))
 }
 
-/** The size at which the young generation stops growing, if the broker has its own process. */
-export function youngGenerationBytes(placement: MemoryPlacement): number | undefined {
-  if (placement.mode === 'worker' || placement.mode === 'inline') return undefined
+/** The size at which the young generation of a process with such a broker stops growing. */
+export function youngGenerationBytes(placement: MemoryPlacement): number {
   // It can double more than once between two checks, for which a small budget has no room.
   const hasRoom = semiSpaceMiB(placement) > maxSemiSpaceMiB.process
   return hasRoom ? 2 * maxSemiSpaceMiB.process * mebibyte : 0
