@@ -30,7 +30,8 @@ export const storageMutations: readonly Mutation[] = [
       method(StoredLog.prototype, 'append', original => {
         return function (batch, header) {
           original.call(this, batch, header)
-          void Promise.resolve().then(() => batch.fill(0, batch.length - 1))
+          // A buffer that has gone back to its pool is empty, and cannot be written.
+          void Promise.resolve().then(() => batch.length > 0 && batch.fill(0, batch.length - 1))
         }
       }),
   },
