@@ -158,7 +158,7 @@ export class Broker implements AsyncDisposable {
       guardedClock: this.#guardedClock,
     }
     // After the components, which give their buffers back when they stop.
-    this.#running.defer(() => env.buffers.freeSpares())
+    this.#running.defer(() => env.buffers?.freeSpares())
     this.#components = this.#running.use(new BrokerComponents(env, options, stores, context))
   }
 
