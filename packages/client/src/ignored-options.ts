@@ -19,12 +19,13 @@ const names = {
     onPartitionsLost retryFor`,
   restart: 'maxRestarts windowMs',
   'consumer.subscribe': 'topics',
-  'consumer.run': 'eachMessage eachBatch eachBatchAutoResolve concurrency signal size maxWait',
+  'consumer.run': `eachMessage eachBatch eachBatchAutoResolve concurrency signal abortHandlers size
+    maxWait`,
   'kafka.shareConsumer': `groupId topics key value onRecordError renewLocks maxWaitMs maxBytes
     rackId allowQueueTopics attempts backoff handlerTimeoutMs slowHandlerMs`,
   'shareConsumer.run': 'eachMessage concurrency autoAccept signal',
   'kafka.pipeline': 'consumer producer',
-  'pipeline.run': 'eachMessage eachBatch signal',
+  'pipeline.run': 'eachMessage eachBatch signal abortHandlers',
   send: 'topic messages acks compression',
   sendBatch: 'topicMessages acks compression',
   'the second argument of a send': 'signal',

@@ -2,6 +2,7 @@
 
 import { type Kafka, KafkaError, type TopicPartition } from '@klamm/client'
 import { describe, expect, test, vi } from 'vitest'
+import { SimLogger } from '../../../packages/sim/src/logger.ts'
 import { base, never, scene } from './scene.ts'
 
 type Scene = Parameters<Parameters<typeof scene>[1]>[0]
@@ -245,39 +246,57 @@ describe.each(['classic', 'consumer'] as const)('with the %s protocol', groupPro
     }))
 })
 
-test('the signal of run aborts that of a handler, and waits for one that ignores it', () =>
-  scene(2, async at => {
-    await fill(at, 2)
-    const stop = new AbortController()
-    const running = at.kafka.consumer(base).run({
+describe.each(['consumer', 'pipeline'])('the signal of the run of a %s', kind => {
+  /** The handler takes 40 s, unless its own signal aborts. `run` is stopped after 10 s. */
+  async function stopped(at: Scene, options: object) {
+    await fill(at, 1)
+    using warn = vi.spyOn(SimLogger.prototype, 'warn')
+    const [stop, { clock }] = [new AbortController(), at.world]
+    const runner =
+      kind === 'consumer' ? at.kafka.consumer(base) : at.kafka.pipeline({ consumer: base })
+    const running = runner.run({
+      ...options,
       signal: stop.signal,
-      concurrency: 2,
-      eachMessage: ({ partition }, { signal }) =>
-        at.world.clock.sleep(partition === 0 ? 1e9 : 40_000, partition === 0 ? signal : undefined),
+      eachMessage: (_, { signal }) => clock.sleep(40_000, signal),
     })
     await at.sleep(10_000)
+    const beganMs = clock.monotonicMs()
     stop.abort()
     await running
-    expect(await at.committed()).toEqual({ 1: 1 })
-  }))
+    const hasWarned = warn.mock.calls.some(([text]) => text.includes('pass abortHandlers'))
+    return {
+      isQuick: clock.monotonicMs() - beganMs <= 10_000,
+      hasWarned,
+      done: await at.committed(),
+    }
+  }
 
-test.each([
-  ['watches its signal is delivered again', true, {}],
-  ['ignores its signal is committed', false, { 0: 3 }],
-])('after the signal of run, a batch whose handler %s', (_, watches, committed) =>
+  test('aborts that of a handler with abortHandlers', () =>
+    scene(1, async at => {
+      const result = await stopped(at, { abortHandlers: true })
+      expect(result).toEqual({ isQuick: true, hasWarned: false, done: {} })
+    }))
+
+  test('lets a handler finish without that option, and warns of a long wait', () =>
+    scene(1, async at => {
+      expect(await stopped(at, {})).toEqual({ isQuick: false, hasWarned: true, done: { 0: 1 } })
+    }))
+})
+
+test('a batch whose handler watches its signal is finished and committed after that of run', () =>
   scene(1, async at => {
     await at.send(0, 3)
-    const stop = new AbortController()
-    await at.kafka.consumer({ ...base, handlerTimeoutMs: 60_000 }).run({
+    const [stop, seen] = [new AbortController(), [] as number[]]
+    await at.kafka.consumer(base).run({
       signal: stop.signal,
-      async eachBatch(batch, context) {
-        for (const _ of batch) {
-          if (watches && context.signal.aborted) return
+      async eachBatch(batch, { signal }) {
+        for (const { offset } of batch) {
+          if (signal.aborted) return
+          seen.push(offset)
           await at.sleep(100)
           stop.abort()
         }
       },
     })
-    expect(await at.committed()).toEqual(committed)
-  }),
-)
+    expect([seen, await at.committed()]).toEqual([[0, 1, 2], { 0: 3 }])
+  }))

@@ -40,6 +40,10 @@ import { type PartitionOverrides, Pauses, type TopicPartitions } from './partiti
 import { CloseDeadlines, closeTimeoutMs, finishOtherHandlers } from './shutdown.ts'
 import { consumerCommitter } from './transaction-committer.ts'
 
+const stillRunningText =
+  'the signal of run has aborted, but a handler has not returned: to abort the signals of ' +
+  'handlers too, and limit this wait, pass abortHandlers: true to run'
+
 /** Options of a call that can be aborted. */
 export interface SignalOptions {
   readonly signal?: AbortSignal | undefined
@@ -140,13 +144,17 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     }
     const engine = this.#begin(limits)
     const abort = new AbortController()
+    const ended = new AbortController()
     const onEnd = (): void => abort.abort()
     const onAbort = (): void => {
       // The loop has to outlast the caller's signal to deliver partial batches.
-      if (limits?.maxWaitMs) return void this.#stopWithin(closeTimeoutMs)
-      const reason = new KafkaError('ERR_CLOSED', 'the consumer is stopping')
-      abort.abort(reason)
-      for (const partition of engine.owned.values()) partition.abort.abort(reason)
+      if (options.abortHandlers || limits?.maxWaitMs) return void this.#stopWithin(closeTimeoutMs)
+      abort.abort()
+      const { clock, log } = engine.core.env
+      void clock.sleep(closeTimeoutMs, ended.signal).then(
+        () => log.warn(stillRunningText),
+        () => {},
+      )
     }
     const { signal } = options
     try {
@@ -178,6 +186,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       engine.deliveryEnd.signal.removeEventListener('abort', onEnd)
       signal?.removeEventListener('abort', onAbort)
       abort.abort()
+      ended.abort()
       engine.setBatchLimits(undefined)
       this.#isConsuming = false
     }

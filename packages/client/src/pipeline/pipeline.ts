@@ -145,6 +145,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
         eachBatch: (batch, context) => processor.process(batch, context),
         eachBatchAutoResolve: false,
         signal: this.#closing.signal,
+        abortHandlers: handlers.abortHandlers,
         [reportsGaps]: true,
         [isTransactionFailure]: () => processor.isTransactionFailure,
       }

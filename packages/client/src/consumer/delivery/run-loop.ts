@@ -16,7 +16,10 @@ import { maxTurnMessages } from './turn.ts'
 
 /** The second argument that is passed to an `eachMessage` or `eachBatch` handler. */
 export interface HandlerContext {
-  /** Aborts when the partition is revoked or lost, the consumer stops, or the handler times out. */
+  /**
+   * Aborts when the partition is revoked or lost, the consumer stops, or the handler times out. The
+   * `signal` of `run` aborts it only with `abortHandlers`.
+   */
   readonly signal: AbortSignal
 }
 
@@ -41,8 +44,13 @@ export interface RunOptions<K, V> extends ConsumerBatchOptions {
   readonly eachBatchAutoResolve?: boolean | undefined
   /** The number of partitions processed concurrently. Default: 1. */
   readonly concurrency?: number | undefined
-  /** Stops the consumer when aborted, and aborts the signals of running handlers. */
+  /** Stops the consumer when aborted. Without `abortHandlers`, running handlers finish first. */
   readonly signal?: AbortSignal | undefined
+  /**
+   * Whether `signal` acts as `stop()` does: it aborts the signals of running handlers, and waits at
+   * most 10 s for them. Default: `true` with `maxWait`, where it cannot be turned off; else `false`.
+   */
+  readonly abortHandlers?: boolean | undefined
 }
 
 /**
@@ -93,7 +101,7 @@ export class RunLoop<K, V> {
     }
     this.#deps = deps
     // A pipeline applies the timeout inside its transactions.
-    this.#run = reportsGaps in run ? run : withTimeouts(withoutEarlyReturn(run, signal), deps)
+    this.#run = reportsGaps in run ? run : withTimeouts(run, deps)
     this.#failures = new HandlerFailures(deps, signal)
     this.#signal = signal
     this.#yielder = new EventLoopYielder(deps.core.env.clock)
@@ -304,28 +312,6 @@ export class RunLoop<K, V> {
     if (fetch.version !== version || this.#run[reportsGaps] === true) return
     fetch.done(error.failure.nextOffset, reader.leaderEpoch)
   }
-}
-
-/**
- * A batch handler that watches its signal may return before the end of its batch. If the `signal`
- * of `run` has caused that, the batch does not count as processed. Released programs rely on that
- * signal losing no message. `stopped` then has the same reason as the handler's signal.
- */
-function withoutEarlyReturn<K, V>(run: RunOptions<K, V>, stopped: AbortSignal): RunOptions<K, V> {
-  const { eachBatch, eachBatchAutoResolve = true } = run
-  if (eachBatch === undefined || run.signal === undefined || !eachBatchAutoResolve) return run
-  const guarded: typeof eachBatch = async (batch, { signal, resolveOffset }) => {
-    let isWatched = false
-    await eachBatch(batch, {
-      resolveOffset,
-      get signal() {
-        isWatched = true
-        return signal
-      },
-    })
-    if (isWatched && signal.aborted && signal.reason === stopped.reason) throw signal.reason
-  }
-  return { ...run, concurrency: run.concurrency, eachBatch: guarded }
 }
 
 function withTimeouts<K, V>(
