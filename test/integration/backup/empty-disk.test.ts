@@ -174,6 +174,15 @@ describe.each(tables)('a backup of %i instances', (size, rows) => {
     }
   })
 
+  test.runIf(size === 3)('is copied at once by a service without a lease', async () => {
+    {
+      await using copy = await start(holder.store, { lease: false }).broker
+      expect(await append(copy)).toBeGreaterThan(0)
+    }
+    for (const id of historiesIn(holder.store).filter(each => each !== 'original'))
+      rmSync(join(holder.store, id), { recursive: true })
+  })
+
   test.runIf(size === 3)('is reported as unusable while it has a second history', async () => {
     const { logger, text } = newLog()
     const dataDirectory = temporaryDirectory(root)
@@ -246,6 +255,23 @@ describe('an empty backup', () => {
     await expect(broker.ready()).rejects.toThrow('does not support conditional writes')
   })
 })
+
+test('an instance whose backup is deleted takes a new lease, each time', async () => {
+  await using holder = await production(1)
+  const { store, broker, health } = holder
+  const lease = join(store, 'original', 'lease')
+  for (const count of [1, 2]) {
+    // In one step, so that the broker does not write into a folder that is half deleted.
+    renameSync(store, `${store}.deleted`)
+    rmSync(`${store}.deleted`, { recursive: true })
+    await expect.poll(() => readdirSync(lease), patience).toContain('0000000001')
+    await expect.poll(health, patience).not.toContain('refuses clients')
+    expect(await append(broker)).toBe(count)
+  }
+  await holder.close()
+  await using next = await start(store).broker
+  expect(await append(next)).toBe(3)
+}, 120_000)
 
 test('an instance waits while its lease is gone, until it is back or given up', async () => {
   await using holder = await production(1)

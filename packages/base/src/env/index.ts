@@ -26,6 +26,7 @@ export {
   type ObjectStore,
   ObjectStoreError,
   type ObjectStoreErrorCode,
+  type WatchedFolder,
 } from './object-store.ts'
 export { once } from './once.ts'
 export type { ProcessInfo } from './process.ts'

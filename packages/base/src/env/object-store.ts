@@ -30,6 +30,11 @@ export interface ObjectRange {
   readonly length: number
 }
 
+export interface WatchedFolder extends Disposable {
+  /** True only if it is certain: a folder that was unmounted or moved still exists elsewhere. */
+  isDeleted(): Promise<boolean>
+}
+
 /**
  * Every call retries a few times and ends in bounded time. It rejects with ObjectStoreError, or
  * with `signal.reason` as soon as the signal aborts. Reads and lists see every put that has
@@ -40,6 +45,8 @@ export interface ObjectStore {
   readonly location: string
   /** Set if the store can look empty to one host while it is intact for others. */
   readonly mayBeUnmounted?: boolean
+  /** For such a store: watches a folder that has just been read. Undefined if it cannot. */
+  watchFolder?(folder: string): WatchedFolder | undefined
   /** Stores the object whole or not at all. The bytes must not change afterwards. */
   put(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>
   /** Like `put`, but keeps an object that exists. Read the object to learn which one was kept. */

@@ -131,6 +131,7 @@ export class Lease {
   /** Runs until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, self, onUpdate } = this.#options
+    using _mount = this.#mount
     for (;;) {
       const goal = this.#goal
       const beganMs = clock.monotonicMs()

@@ -1,16 +1,23 @@
 // Keeps an instance from using the empty mount point of a directory store as its lease, while other
 // hosts use the real one (LEASE-7, docs/internals/design/backup.md#a-lease-that-vanishes).
 
-import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
+import {
+  type ObjectStore,
+  ObjectStoreError,
+  untilAborted,
+  type WatchedFolder,
+} from '@klamm/base/env'
 import { readClaim } from '../backup/claim.ts'
 import { leaseFolder } from '../backup/core/names.ts'
 import { keptEntries, type NumberedObjects, type Stored } from '../backup/numbered-objects.ts'
 import { hasVanished, type LeaseEntry } from './core/lease-rules.ts'
 
-export class MountCheck {
+export class MountCheck implements Disposable {
   readonly #store: ObjectStore
   readonly #log: NumberedObjects<LeaseEntry>
-  /** The operator creates this file to say that the backup was deleted. */
+  readonly #folder: string
+  #watched: WatchedFolder | undefined
+  /** The operator creates this file if the file system cannot show that the lease was deleted. */
   readonly #permitKey: string
   /** The last entry that has passed the check, and the id of its store. */
   #known: Stored<LeaseEntry> | undefined
@@ -22,7 +29,8 @@ export class MountCheck {
   ) {
     this.#store = store
     this.#log = log
-    this.#permitKey = `${leaseFolder(history)}start-over`
+    this.#folder = leaseFolder(history)
+    this.#permitKey = `${this.#folder}start-over`
   }
 
   /**
@@ -36,17 +44,29 @@ export class MountCheck {
       storeId = await this.#readStoreId(signal)
       // If only the lease's folder was deleted, every instance sees that.
       const isSameStore = storeId !== undefined && storeId === this.#storeId
-      if (!isSameStore && !(hasHeld && (await this.#isPermitted(signal)))) {
+      const isDeleted = isSameStore || (await this.#isDeleted(signal))
+      if (!isDeleted && !(hasHeld && (await this.#isPermitted(signal)))) {
         const remedy = hasHeld
           ? `create the file ${this.#permitKey} in it`
           : 'restart this instance'
         const problem = `the lease has vanished from ${this.#store.location}`
         return `${problem}: mount that directory again. If the backup was deleted, ${remedy}`
       }
+      this[Symbol.dispose]()
     }
     this.#known = this.#log.last
+    if (this.#known !== undefined) this.#watched ??= this.#store.watchFolder?.(this.#folder)
     this.#storeId = storeId
     return undefined
+  }
+
+  [Symbol.dispose](): void {
+    this.#watched?.[Symbol.dispose]()
+    this.#watched = undefined
+  }
+
+  async #isDeleted(signal: AbortSignal): Promise<boolean> {
+    return this.#watched !== undefined && (await untilAborted(this.#watched.isDeleted(), signal))
   }
 
   async #hasVanished(signal: AbortSignal): Promise<boolean> {

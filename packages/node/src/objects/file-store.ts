@@ -1,7 +1,14 @@
 // An object store in a directory, with one file per object. A put is atomic and flushed.
 
+import { closeSync, openSync } from 'node:fs'
+import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { type ObjectRange, type ObjectStore, ObjectStoreError } from '@klamm/base/env'
+import {
+  type ObjectRange,
+  type ObjectStore,
+  ObjectStoreError,
+  type WatchedFolder,
+} from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { checkKey, missingObject, shortObject } from './keys.ts'
 import { codeOf, type ObjectTasks } from './object-tasks.ts'
@@ -46,6 +53,34 @@ export class FileStore implements ObjectStore {
 
   async delete(key: string, signal: AbortSignal): Promise<void> {
     await this.#run('remove', [this.#root, checkKey(key)], signal)
+  }
+
+  /** An open directory has no links left once it is deleted, whatever its path leads to now. */
+  watchFolder(folder: string): WatchedFolder | undefined {
+    // Windows could not create the folder again while it is open.
+    if (process.platform === 'win32') return undefined
+    let descriptor: number
+    try {
+      // Not in a backup thread, which closes its files when it has been idle.
+      descriptor = openSync(join(this.#root, folder), 'r')
+    } catch {
+      return undefined
+    }
+    const closed = new AbortController()
+    // After a failure it is not asked again, because a mount that hangs would take every thread.
+    let asking: Promise<boolean> | undefined
+    const ask = async (): Promise<boolean> => {
+      const isUnlinked = await inThread('isUnlinked', [descriptor], this.location, closed.signal)
+      asking = undefined
+      return isUnlinked
+    }
+    return {
+      isDeleted: () => (asking ??= ask().catch(() => false)),
+      [Symbol.dispose]: () => {
+        closed.abort()
+        closeSync(descriptor)
+      },
+    }
   }
 
   /** Undefined if the file or folder does not exist. */

@@ -12,7 +12,7 @@ const unfinished = '~'
 const abandonedMs = 3_600_000
 const pageSize = 1_000
 
-export const objectTasks = { digests, put, get, list, remove }
+export const objectTasks = { digests, put, get, list, remove, isUnlinked }
 
 export type ObjectTasks = typeof objectTasks
 
@@ -136,6 +136,10 @@ function remove(root: string, key: string): void {
       fs.rmdirSync(folder)
     }
   })
+}
+
+function isUnlinked(descriptor: number): boolean {
+  return fs.fstatSync(descriptor).nlink === 0
 }
 
 function quietly(cleanUp: () => void): void {
