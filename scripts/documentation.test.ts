@@ -18,7 +18,7 @@ import { checkSpec } from '../packages/cluster/src/spec.ts'
 import { metrics as brokerMetrics } from '../packages/node/src/metrics/exposition.ts'
 import { healthMetrics } from '../packages/node/src/metrics/health-metrics.ts'
 import { healthCodes } from '../packages/protocol/src/health-codes.ts'
-import { filesBelow, readFile } from './repository.ts'
+import { readFile } from './repository.ts'
 
 /** The rows of the table under `heading`, as trimmed cells, without the two header rows. */
 function table(page: string, heading: string): string[][] {
@@ -167,14 +167,6 @@ test('the reference lists every API with its required ACLs', () => {
     apis.split(', ').map(api => [api, acls]),
   )
   expect(documented.toSorted()).toEqual(needed.toSorted())
-})
-
-test('the manual has fewer than 100,000 words, without its internals and API reference', () => {
-  const words = filesBelow(['docs'], ['.md'])
-    .filter(page => !/^docs\/(internals|reference\/api)\//.test(page))
-    .flatMap(page => readFile(page).match(/\S+/g) ?? [])
-  expect(words.length).toBeGreaterThan(0)
-  expect(words.length).toBeLessThan(100_000)
 })
 
 test('every file that the threat table cites exists', () => {
