@@ -35,7 +35,7 @@ test('while a topic for old clients is forwarded to a store on the same broker',
   await site.settle(site.admin.createTopics({ topics }))
   await site.runFor(1_000)
   cutOff(site, brokerId)
-  site.leader('q.job-events')!.onFetched!()
+  site.leader('q.job-events')!.consumerWatch!.sawConsumer()
   await site.runFor(100)
   expect(await msToStop(site, brokerId)).toBeLessThan(5_000)
 })

@@ -2,7 +2,7 @@
 // watermarks during a cut. Appends and replication go on.
 
 import type { Clock, Timer } from '@klamm/base/env'
-import type { BackupHooks } from '../partition/backup-hooks.ts'
+import type { BackupHooks } from '../partition/hooks.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { ChangePosition } from './core/messages.ts'
 

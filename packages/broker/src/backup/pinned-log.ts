@@ -1,7 +1,7 @@
 // A leader's log as it was at a cut. Automatic deletion and the cleaner wait for its release, but
 // DeleteRecords and a change of leader do not, so every read checks that the log is still the same.
 
-import type { LogPin } from '../partition/backup-hooks.ts'
+import type { LogPin } from '../partition/hooks.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo } from '../storage/segments/store-api.ts'
 import { type LogCut, RoundFailed } from './core/messages.ts'

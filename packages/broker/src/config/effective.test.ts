@@ -114,6 +114,9 @@ test('topicConfig() parses config strings into typed values', () => {
   expect(topicConfig(own(), layers())).toEqual({
     isCompacted: false,
     isJobStore: false,
+    hasOwnRetention: false,
+    copiesBeforeDeleting: false,
+    hasPrivateBatches: false,
     isRetentionDefault: true,
     isSchemaStore: false,
     isUpgradedQueue: false,

@@ -55,7 +55,17 @@ export interface TopicConfig {
   readonly queueGroup: string | undefined
   /** Set for a schedule topic: the target topic to which records move when they are due. */
   readonly scheduleTarget: string | undefined
+  /** The core does not read this. It reads the next three, which say what a job store changes. */
   readonly isJobStore: boolean
+  /** Only the feature that writes the log deletes from it: neither retention nor DeleteRecords. */
+  readonly hasOwnRetention: boolean
+  /**
+   * The leader appends copies of the records that are still needed, and then deletes the old ones.
+   * So no replica may delete them before it has the copies.
+   */
+  readonly copiesBeforeDeleting: boolean
+  /** The broker writes batches of its own to the log, which consumers do not get. */
+  readonly hasPrivateBatches: boolean
   /** Whether the store's jobs were those of a share group before. */
   readonly isUpgradedQueue: boolean
   readonly isBullmqQueue: boolean
@@ -123,6 +133,9 @@ export function topicConfig(
     acceptsDeadLetters: isTrue(text('errors.deadletterqueue.group.enable')),
     queueGroup: nameOf(text('klamm.queue.group')),
     isJobStore,
+    hasOwnRetention: isJobStore,
+    copiesBeforeDeleting: isJobStore,
+    hasPrivateBatches: isJobStore,
     isUpgradedQueue: isTrue(text('klamm.queue.upgraded')),
     isBullmqQueue: isTrue(text('klamm.queue.bullmq')),
     isSchemaStore: isTrue(text('klamm.schema.registry')),

@@ -43,8 +43,7 @@ export function watchIfIdle(
   const { leader, idleFetches } = partition
   if (follower === undefined) {
     if (fetchOffset < log.logStartOffset || (leaderOnly && !log.isLeader)) return undefined
-    // A queue's events are written only while their leader sees a reader.
-    if (partition.onFetched !== undefined) return undefined
+    if (partition.mustSeeEveryFetch) return undefined
     idleFetches.addConsumer(fetch)
     return idleFetches
   }

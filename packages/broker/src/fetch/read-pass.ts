@@ -225,7 +225,7 @@ export class ReadPass {
     hasMore: boolean,
   ): Batches {
     const { follower, leaderOnly: isOldConsumer } = this.#options
-    if (follower !== undefined || !partition.config.isJobStore) {
+    if (follower !== undefined || !partition.config.hasPrivateBatches) {
       this.#plan.read(read.sizeBytes, hasMore)
       return read
     }
@@ -265,12 +265,14 @@ export class ReadPass {
     return waitMs > 0
   }
 
-  #preferredReplica({ leader, onFetched }: Partition, fetchOffset: number): number | undefined {
+  #preferredReplica(
+    { leader, mustSeeEveryFetch }: Partition,
+    fetchOffset: number,
+  ): number | undefined {
     const { consumerZone, follower } = this.#options
     if (consumerZone === undefined || leader === undefined || follower !== undefined)
       return undefined
-    // A queue's events are written only while their leader sees a reader.
-    if (onFetched !== undefined) return undefined
+    if (mustSeeEveryFetch) return undefined
     const { name, zoneOf } = consumerZone
     const preferred = preferredReadReplica(leader, name, fetchOffset, zoneOf)
     if (preferred !== undefined) leader.consumersSentTo(preferred)

@@ -3,7 +3,6 @@
 
 import { assert, type BufferOwner } from '@klamm/base'
 import { type Clock, type Logger, StorageError } from '@klamm/base/env'
-import type { BatchHeader, RecordError } from '@klamm/protocol'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { TopicConfig } from '../config/topic-config.ts'
 import type { EpochEnd } from '../log/core/epoch-cache.ts'
@@ -13,7 +12,6 @@ import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { Appender } from '../storage/disk/disk-space.ts'
 import type { CachedRead, Loaded, ReadRequest, ReadResult } from '../storage/segments/store-api.ts'
-import type { BackupHooks, LogPin } from './backup-hooks.ts'
 import type { IsrProposal } from './core/isr-state.ts'
 import { PartitionFollower } from './core/partition-follower.ts'
 import { PartitionLeader } from './core/partition-leader.ts'
@@ -21,6 +19,7 @@ import { expectsConsumers, type ReadableLog } from './core/readable-log.ts'
 import { epochEndOnLeader } from './core/truncation.ts'
 import type { LogOffsets } from './core/watermarks.ts'
 import type { DeletedTopics } from './deleted-topics.ts'
+import type { BackupHooks, ConsumerWatch, LogPin, ScheduleHooks } from './hooks.ts'
 import { IdleFetches } from './idle-fetches.ts'
 import { OffsetWaiters } from './offset-waiters.ts'
 import type { RemoteLog } from './remote-log.ts'
@@ -64,37 +63,6 @@ export type Completion = (error: ErrorName) => void
 /** Wakes a waiting fetch. If `hasNews` is true, the fetch should respond even without records. */
 export type Wake = (hasNews: boolean) => void
 
-export interface BatchRejection {
-  readonly error: Exclude<ErrorName, 'NONE'>
-  readonly message: string
-  /** The invalid records, if known. */
-  readonly recordErrors: readonly RecordError[]
-}
-
-/** Produce and compaction hooks for a schedule topic, which is a topic of delayed jobs. */
-export interface ScheduleHooks {
-  /**
-   * The saved index of delayed jobs reflects the log up to this offset. Compaction must stop here,
-   * or it could remove records and tombstones before their effect on the index is saved.
-   */
-  readonly compactableEndOffset: number
-  /**
-   * Lets a request wait until the index of delayed jobs has caught up with the log. Await the
-   * result and call again until it is undefined. The wait is limited and starts at `sinceMs`.
-   * `sent` is the batch as the client sent it, which may also have to wait for a job store.
-   */
-  whenReady(sinceMs: number, sent: Uint8Array): Promise<unknown> | undefined
-  /** Checks a client's batch and rewrites it for the log. Append the result in the same tick. */
-  prepare(
-    batch: Uint8Array,
-    header: BatchHeader,
-    wallMs: number,
-    sent: Uint8Array,
-  ): Uint8Array | BatchRejection
-  /** The indexes of the records that `prepare` dropped from the batch at this offset. */
-  droppedFrom(baseOffset: number): readonly number[]
-}
-
 export class Partition {
   readonly topicId: string
   readonly topicName: string
@@ -109,6 +77,8 @@ export class Partition {
   pin: LogPin | undefined
   /** Set while this broker leads a partition of a tiered topic. */
   remote: RemoteLog | undefined
+  /** Set while this broker leads the topic in which a queue writes events for older clients. */
+  consumerWatch: ConsumerWatch | undefined
   readonly idleFetches: IdleFetches
   readonly #options: PartitionOptions
   #config: TopicConfig
@@ -129,8 +99,6 @@ export class Partition {
   #isFullyReplicated = false
   /** On a follower: whether it is in the ISR according to the metadata. */
   isInIsr = false
-  /** Called when a consumer has read the partition, or waits for its records. */
-  onFetched: (() => void) | undefined
   #onLoad: (() => void) | undefined
   #consumedMs = Number.NEGATIVE_INFINITY
 
@@ -212,6 +180,14 @@ export class Partition {
     return state === undefined ? this.#isFullyReplicated : state.isr.length >= state.replicas.length
   }
 
+  /**
+   * Whether every fetch of a consumer must reach this replica. The consumer is then not sent to a
+   * follower, and its fetch session does not skip the partition while it is idle.
+   */
+  get mustSeeEveryFetch(): boolean {
+    return this.consumerWatch !== undefined
+  }
+
   /** An error message for clients if the disk is too full or too slow; otherwise undefined. */
   diskRejection(appender: Appender): string | undefined {
     return this.#options.diskRejection(appender)
@@ -261,7 +237,7 @@ export class Partition {
       epochs: this.log.epochs,
       nowMs: clock.monotonicMs(),
       mayCommit: backup && (() => backup.mayCommit(this)),
-      isJobStore: () => this.config.isJobStore,
+      copiesBeforeDeleting: () => this.config.copiesBeforeDeleting,
     })
     this.#leader = leader
     backup?.changed(this)
@@ -291,7 +267,7 @@ export class Partition {
       firstOpenOffset: () => this.log.transactions.firstOpenOffset,
       // A full disk takes no copies, and only the deletion can free it.
       awaitsReplacements: () =>
-        this.config.isJobStore && this.diskRejection('follower') === undefined,
+        this.config.copiesBeforeDeleting && this.diskRejection('follower') === undefined,
       lossIsAccepted: leaderRecoveryState === 'recovering' || !isInIsrOrElr,
     })
     return true
@@ -400,7 +376,7 @@ export class Partition {
   /** Records a fetch response sent to a consumer. */
   consumed(error: ErrorName, sizeInBytes: number, nowMs: number): void {
     this.#consumedMs = nowMs
-    this.onFetched?.()
+    this.consumerWatch?.sawConsumer()
     this.traffic.fetched(error, sizeInBytes)
   }
 
@@ -506,7 +482,7 @@ export class Partition {
     if (who === 'follower') this.#followersWaiting = waiting
     else this.#consumersWaiting = waiting
     waiting.add(run)
-    if (who === 'consumer') this.onFetched?.()
+    if (who === 'consumer') this.consumerWatch?.sawConsumer()
     return () => waiting.delete(run)
   }
 

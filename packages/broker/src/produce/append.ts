@@ -17,7 +17,8 @@ import {
 } from '@klamm/protocol'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
-import type { BatchRejection, Partition } from '../partition/partition.ts'
+import type { BatchRejection } from '../partition/hooks.ts'
+import type { Partition } from '../partition/partition.ts'
 import { runRecordTask, type TaskOutcome, type ValidateTask } from '../records/record-tasks.ts'
 import { validateAppend } from './core/append-validator.ts'
 

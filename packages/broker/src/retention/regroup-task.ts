@@ -28,8 +28,8 @@ const pauseMsPerBatch = { least: 0.5, most: 5 }
 const maxSteps = 64
 /** A log is looked at again when it has grown by this many offsets. */
 const minNewOffsets = 64
-/** A job store deletes its own log, but a large one lasts, and is what a new replica copies. */
-const minJobStoreBytes = 8 * 1024 * 1024
+/** A log with `hasOwnRetention` lasts only if it is large. It is then what a new replica copies. */
+const minOwnRetentionBytes = 8 * 1024 * 1024
 
 /** Only in memory. After a start, the index of each log is searched once more. */
 interface Progress {
@@ -70,7 +70,7 @@ export class RegroupTask implements AsyncDisposable {
         const progress = this.#progress.get(partition)
         const endOffset = config.isCompacted ? log.cleanEndOffset : highWatermark
         if (endOffset - (progress?.searchedOffset ?? log.logStartOffset) < minNewOffsets) continue
-        if (config.isJobStore && log.sizeBytes < minJobStoreBytes) continue
+        if (config.hasOwnRetention && log.sizeBytes < minOwnRetentionBytes) continue
         const mark = { offset: highWatermark, atMs: clock.monotonicMs() }
         if (progress === undefined)
           this.#progress.set(partition, { offset: 0, searchedOffset: 0, mark })
@@ -122,17 +122,17 @@ export class RegroupTask implements AsyncDisposable {
     }
   }
 
-  /** A job store has no retention to go by, so its batches must have lasted already. */
+  /** With `hasOwnRetention` there is no limit to go by, so batches must have lasted already. */
   #lastingEnd({ config, log }: Partition): number {
     const sinceMs = this.#options.clock.wallMs() - lastingMs
-    const young = config.isJobStore ? log.firstBatchAtOrAfterTimestamp(sinceMs) : undefined
+    const young = config.hasOwnRetention ? log.firstBatchAtOrAfterTimestamp(sinceMs) : undefined
     return young?.baseOffset ?? log.logEndOffset
   }
 
   #isLasting(partition: Partition, { mark }: Progress, batch: BatchInfo): boolean {
     const { clock } = this.#options
     const { config, log } = partition
-    if (config.isJobStore || !config.isDeleted) return true
+    if (config.hasOwnRetention || !config.isDeleted) return true
     const bytesFrom = (offset: number): number => log.sizeBytes - log.bytesBefore(offset)
     return isLasting(batch, config.localRetention ?? config, {
       wallMs: retentionTimeMs(clock, partition),

@@ -72,8 +72,7 @@ export function retentionTimeMs(clock: Clock, { config }: Partition): number {
 /** Applies retention to one partition. Returns true if more records may be due for deletion. */
 function applyRetention(partition: Partition, wallMs: number): boolean {
   const { leader, log, config } = partition
-  // A job store deletes its own log, which holds the state of its jobs.
-  if (leader === undefined || !config.isDeleted || config.isJobStore) return false
+  if (leader === undefined || !config.isDeleted || config.hasOwnRetention) return false
   // The start of a tiered partition changes only through the metadata.
   if (config.localRetention !== undefined) return false
   const { logStartOffset } = log
@@ -128,7 +127,7 @@ export function deleteRecords(partition: Partition, requested: number): Deletion
   if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER' }
   // A compact-only topic guarantees that the last record of every key is kept.
   if (config.isCompacted && !config.isDeleted) return { error: 'POLICY_VIOLATION' }
-  if (config.isJobStore) return { error: 'POLICY_VIOLATION' }
+  if (config.hasOwnRetention) return { error: 'POLICY_VIOLATION' }
   // A new leader's high watermark may lag behind (KIP-207), so any record before the start of its
   // leader epoch may already be committed.
   const maybeCommitted = Math.max(highWatermark, leader.leaderEpochStartOffset)

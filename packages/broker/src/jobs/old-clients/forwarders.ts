@@ -182,7 +182,9 @@ class Forwarder implements AsyncDisposable {
 
   start(): this {
     this.#unsubscribe = this.#partition.subscribe('consumer', () => this.#news.notify())
-    if (this.route.kind === 'job-events') this.#partition.onFetched = () => this.#noteReader()
+    if (this.route.kind === 'job-events') {
+      this.#partition.consumerWatch = { sawConsumer: () => this.#noteReader() }
+    }
     for (const target of this.route.targets) {
       this.#scope.spawn('forward to a job store', signal => this.#run(target, signal))
     }
@@ -191,7 +193,7 @@ class Forwarder implements AsyncDisposable {
 
   stop(): void {
     this.#unsubscribe?.()
-    this.#partition.onFetched = undefined
+    this.#partition.consumerWatch = undefined
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -140,7 +140,7 @@ export class StoreLeader {
       commit: () => this.#commit(),
       callAt: atMs => this.callAt(atMs),
     })
-    leader.storeLoaded(meta.completeFrom)
+    leader.needsLogFrom(meta.completeFrom)
     if (meta.repair === undefined) loadClaims(this.store)
     rulesChanged(this.store)
   }

@@ -29,8 +29,8 @@ export interface LeaderOptions {
   readonly nowMs: number
   /** After false, the high watermark stays until `resumeCommits` or the next input. */
   readonly mayCommit?: (() => boolean) | undefined
-  /** Whether the log is that of a job store, which needs old records; see `storeLoaded`. */
-  readonly isJobStore?: () => boolean
+  /** See `TopicConfig`. The leader then needs old records until it has copied them. */
+  readonly copiesBeforeDeleting?: () => boolean
 }
 
 /** Actions that the caller of the state machine must perform, in order. */

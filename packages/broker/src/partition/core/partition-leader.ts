@@ -46,7 +46,7 @@ export class PartitionLeader {
   readonly #replicaLagTimeMaxMs: number
   readonly #isr: IsrState
   readonly #mayCommit: LeaderOptions['mayCommit']
-  readonly #isJobStore: LeaderOptions['isJobStore']
+  readonly #copiesBeforeDeleting: LeaderOptions['copiesBeforeDeleting']
   #neededFrom: number | undefined
   #followers = new Map<number, FollowerProgress>()
   #eligibleBrokers: ReadonlyMap<number, number>
@@ -75,7 +75,7 @@ export class PartitionLeader {
     this.#leaderEpochStartOffset = offsets.logEndOffset
     this.#epochs = epochs
     this.#mayCommit = options.mayCommit
-    this.#isJobStore = options.isJobStore
+    this.#copiesBeforeDeleting = options.copiesBeforeDeleting
     this.#replicaLagTimeMaxMs = options.replicaLagTimeMaxMs
     this.#isr = new IsrState(partition)
     this.#eligibleBrokers = options.eligibleBrokers
@@ -199,10 +199,11 @@ export class PartitionLeader {
   }
 
   /**
-   * Call when a job store has read the log of earlier leaders, and needs it from `neededFrom` on.
+   * For `copiesBeforeDeleting`: call when the log of earlier leaders has been read, and is known to
+   * be needed from `neededFrom` on.
    * Later values are ignored, because a replica can join the ISR before they are committed.
    */
-  storeLoaded(neededFrom: number): void {
+  needsLogFrom(neededFrom: number): void {
     this.#neededFrom ??= neededFrom
   }
 
@@ -249,12 +250,12 @@ export class PartitionLeader {
   /**
    * Advances the log start offset to a follower's, but not beyond the high watermark. A follower's
    * log start offset can be higher than this leader's only because an earlier leader deleted
-   * records while this replica was offline. Those records must not reappear. A job store
-   * decides alone, because after an unclean election it may lack the copies of those records.
+   * records while this replica was offline. Those records must not reappear. A leader that
+   * `copiesBeforeDeleting` decides alone, because after an unclean election it may lack the copies.
    */
   #adoptLogStart(followersStart: number): void {
     const logStartOffset = Math.min(followersStart, this.#highWatermark)
-    if (logStartOffset <= this.#logStartOffset || this.#isJobStore?.() === true) return
+    if (logStartOffset <= this.#logStartOffset || this.#copiesBeforeDeleting?.() === true) return
     this.#logStartOffset = logStartOffset
     this.#effects.push({ kind: 'logStartAdvanced', logStartOffset })
   }
@@ -419,11 +420,12 @@ export class PartitionLeader {
   }
 
   /**
-   * After an unclean election, a follower may have deleted records that this job store needs. It
+   * After an unclean election, a follower may have deleted records that this leader needs. It
    * must not join the ISR without them, so OFFSET_OUT_OF_RANGE makes it copy the whole log again.
    */
   #validateLogStart({ replicaId, logStartOffset }: ReplicaFetch): ErrorName | undefined {
-    if (logStartOffset <= this.#logStartOffset || this.#isJobStore?.() !== true) return undefined
+    if (logStartOffset <= this.#logStartOffset || this.#copiesBeforeDeleting?.() !== true)
+      return undefined
     if (this.#isr.maximal.includes(replicaId)) return undefined
     if (this.#neededFrom === undefined) return 'OFFSET_NOT_AVAILABLE'
     return logStartOffset > this.#neededFrom ? 'OFFSET_OUT_OF_RANGE' : undefined

@@ -34,8 +34,8 @@ export interface AppendRules {
   readonly isCompacted: boolean
   /** record.validation.enable: whether the records inside a batch are validated. */
   readonly validatesRecords: boolean
-  /** klamm.queue.store: whether the records become jobs. */
-  readonly isJobStore?: boolean
+  /** Whether base sequences below -1 are reserved for the broker's own batches. */
+  readonly hasPrivateBatches?: boolean
   /** Set if keys or values must start with a schema id. */
   readonly schemaIds?: object | undefined
   /** max.decompressed.message.bytes: the size limit for one record in a compressed batch. */
@@ -148,7 +148,7 @@ function checkClientBatch(
     return rejected('INVALID_RECORD', 'clients must not set a delete horizon')
   }
   if (producerId < 0) {
-    if (rules.isJobStore === true && baseSequence < -1) {
+    if (rules.hasPrivateBatches === true && baseSequence < -1) {
       return rejected('INVALID_RECORD', `the base sequence ${baseSequence} is the job store's own`)
     }
     const isPlain = producerId === -1 && !isTransactionalBatch(header)
