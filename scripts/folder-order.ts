@@ -13,8 +13,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'protocol/src': 'apis consumer-protocol records sasl queue.ts',
   'schemas/src': 'avro json protobuf',
   'broker/src': `background config size-limits.ts metadata quota metrics storage records security
-    network request quorum log partition backup produce fetch retention tier compaction replication
-    coordinator schema-registry retry cron log-index schedule share jobs inspect disaster restore
+    network request quorum log partition produce fetch retention compaction replication coordinator
+    backup tier schema-registry retry cron log-index schedule share jobs inspect disaster restore
     lease demotion apis server`,
   'broker/src/jobs': `table state rules serving bullmq old-clients inbox share-consumers
     subscriptions store-replica.ts report.ts stuck-log.ts job-stores.ts erasure deploy-rules.ts`,
