@@ -22,18 +22,22 @@ const sources = new Map(
     'test/acl.test.ts': "import './klamm-command.ts'; klamm('acl add')",
     'test/cli-produce.test.ts': "import './klamm-command.ts'; produce()",
     'scripts/links.test.ts': "readFile('docs/links.txt')",
+    'test/page.test.ts': "readFile('docs/page.md')",
   }),
 )
 
+const links = 'scripts/links.test.ts'
+
 test.each([
-  ['packages/a/src/x/rule.ts', ['packages/a/src/x/user.test.ts', 'test/direct.test.ts'], 1],
-  ['packages/a/src/y/alone.ts', ['test/whole.test.ts'], 0],
+  ['packages/a/src/x/rule.ts', ['packages/a/src/x/user.test.ts', links, 'test/direct.test.ts'], 1],
+  ['packages/a/src/y/alone.ts', [links, 'test/whole.test.ts'], 0],
   ['packages/a/src/x/scripts/a.txt', ['packages/a/src/x/user.test.ts'], 0],
-  ['packages/cli/src/commands/acl.ts', ['test/acl.test.ts'], 0],
-  ['packages/cli/src/commands/produce.ts', ['test/cli-produce.test.ts'], 0],
+  ['packages/cli/src/commands/acl.ts', [links, 'test/acl.test.ts'], 0],
+  ['packages/cli/src/commands/produce.ts', [links, 'test/cli-produce.test.ts'], 0],
   ['test/whole.test.ts', ['test/whole.test.ts'], 0],
   ['test/deleted.test.ts', [], 0],
   ['docs/links.txt', ['scripts/links.test.ts'], 0],
+  ['docs/page.md', [links, 'test/page.test.ts'], 0],
   ['README.md', ['scripts/links.test.ts'], 0],
 ])('a change to %s runs its closest tests, and counts the others', (path, tests, distantCount) => {
   expect(testsFor([path], sources)).toMatchObject({ tests, distantCount })

@@ -18,10 +18,13 @@ export interface Selection {
 /** Tests that read files instead of importing them. */
 const readers: readonly (readonly [changed: RegExp, tests: RegExp])[] = [
   [/\.md$/, /^scripts\/(?:links|documentation|reference|programs|configs)\./],
+  // These compare the whole source with the manual, the alerts or a rule.
   [
-    /^packages\/(?:cli\/src\/commands|\w+\/src\/(?:config|settings))\//,
-    /^scripts\/(?:reference|configs)\./,
+    /^packages\/\w+\/src\/.*(?<!\.test)\.ts$/,
+    /^scripts\/(?:api-reference|configs|documentation|job-owners|links|programs|reference)\./,
   ],
+  [/^(?:ARCHITECTURE\.md|scripts\/folder-order\.ts)$/, /^scripts\/layers\./],
+  [/^docs\/.*\.md$/, /^scripts\/(?:libraries|package-manual|site)\./],
   [/^(?:README\.md|bench\/(?:RESULTS|results))/, /\/publish\.test\./],
   [/^test\/regressions\//, /\/regressions\.test\./],
   [/^test\/compatibility\/releases\//, /^test\/compatibility\/releases\.test\./],
@@ -50,7 +53,8 @@ export function testsFor(changed: readonly string[], sources: Sources): Selectio
     const ofReaders = all.filter(each => patterns.some(([, pattern]) => pattern.test(each)))
     const isUnlinked = distances.length === 0 && patterns.length === 0 && !isTest(path)
     const others = [
-      ...(isUnlinked ? [...beside(path, all), ...naming(path, all, sources)] : []),
+      ...(isUnlinked ? beside(path, all) : []),
+      ...(distances.length === 0 ? naming(path, all, sources) : []),
       ...running,
     ]
     for (const each of [...ofReaders, ...others]) tests.add(each)
