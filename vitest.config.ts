@@ -35,8 +35,6 @@ const waiting = {
 const runAlone: readonly string[] = [
   // It keeps all cores busy by itself, with clients that a change of leader would fail.
   'test/integration/interop/interop.test.ts',
-  // A stall of a second lets its record locks expire.
-  'test/integration/client/share-consumer.test.ts',
 ]
 
 const observesProcess =

@@ -2,6 +2,7 @@
 // `npm run suite -- interop:kafka --bootstrap HOST:PORT`.
 
 import { afterAll, expect, test } from 'vitest'
+import { timedShareScenarios } from '../interop/share-scenarios.ts'
 import { Site } from '../interop/site.ts'
 import { shareCellsOf } from '../interop/table.ts'
 import { testCluster } from '../test-cluster.ts'
@@ -9,10 +10,7 @@ import { testCluster } from '../test-cluster.ts'
 const cluster = await testCluster({
   mode: 'inline',
   durability: 'memory',
-  config: {
-    'transaction.state.log.num.partitions': 1,
-    'group.share.min.record.lock.duration.ms': 1_000,
-  },
+  config: { 'transaction.state.log.num.partitions': 1 },
 })
 const site = new Site(cluster.bootstrapServers)
 
@@ -21,6 +19,9 @@ afterAll(async () => {
   await cluster.close()
 })
 
-test.concurrent.for(shareCellsOf(site))('$behaviour', async ({ run }) => {
+// The others are in test/simulation/clients/share-locks.test.ts.
+const cells = shareCellsOf(site).filter(({ behaviour }) => !(behaviour in timedShareScenarios))
+
+test.concurrent.for(cells)('$behaviour', async ({ run }) => {
   expect(await run()).toBeUndefined()
 })

@@ -228,12 +228,19 @@ async function skipsTransactionMarkers(site: Site): Promise<void> {
   assert.deepEqual(await numbers.unfinished(), [0, 2])
 }
 
-export const shareScenarios: Readonly<Record<string, (site: Site) => Promise<void>>> = {
-  'share consumers split one partition, each up to its concurrency': sharesPartitions,
-  'a share consumer accepts, releases and rejects, also unreadable records': acknowledges,
-  'an acknowledgement does not wait for a long-polling share fetch': confirmsDuringFetch,
+type Scenarios = Readonly<Record<string, (site: Site) => Promise<void>>>
+
+/** A stall of a second fails these on a real clock, so `npm test` runs them in virtual time. */
+export const timedShareScenarios: Scenarios = {
   'a share consumer renews the lock of a slow handler': renewsLocks,
   'a share consumer reports an expired lock': reportsLostLocks,
   'a closing share consumer releases the messages of unfinished handlers': closes,
+}
+
+export const shareScenarios: Scenarios = {
+  'share consumers split one partition, each up to its concurrency': sharesPartitions,
+  'a share consumer accepts, releases and rejects, also unreadable records': acknowledges,
+  'an acknowledgement does not wait for a long-polling share fetch': confirmsDuringFetch,
+  ...timedShareScenarios,
   'a share consumer skips transaction markers and aborted records': skipsTransactionMarkers,
 }

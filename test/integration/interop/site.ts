@@ -15,9 +15,9 @@ export class Site implements AsyncDisposable {
   readonly #prefix = `interop-${crypto.randomUUID().slice(0, 8)}-`
   #count = 0
 
-  constructor(brokers: readonly string[]) {
+  constructor(brokers: readonly string[], kafka = new Kafka({ clientId: 'interop', brokers })) {
     this.brokers = brokers
-    this.kafka = new Kafka({ clientId: 'interop', brokers })
+    this.kafka = kafka
     this.admin = this.kafka.admin()
     this.producer = this.kafka.producer()
   }

@@ -2,7 +2,7 @@
 // libraries against the same cluster, and must get the same results.
 
 import type { Cluster } from '@klamm/cluster'
-import theirs from 'kafkajs'
+import type theirs from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { eventually } from '../eventually.ts'
 import { testCluster } from '../test-cluster.ts'
@@ -212,11 +212,7 @@ test('restarts automatically after a crash, and can be run again after stop()', 
       retry: { retries: 1, initialRetryTime: 200 },
     })
     const restarts: boolean[] = []
-    consumer.on(consumer.events.CRASH, ({ payload }) => {
-      // If an old socket ends after the restart, KafkaJS closes the new one and crashes again.
-      if (library === theirs && /connection/i.test(payload.error.message)) return
-      restarts.push(payload.restart)
-    })
+    consumer.on(consumer.events.CRASH, ({ payload }) => restarts.push(payload.restart))
     await consumer.connect()
     await consumer.subscribe({ topic, fromBeginning: true })
     let failures = 3

@@ -1,6 +1,7 @@
 // Runs programs written for the KafkaJS API on both KafkaJS and `@klamm/client/kafkajs`, and
 // compares the results.
 
+import { connect } from 'node:net'
 import * as ours from '@klamm/client/kafkajs'
 import type { Cluster } from '@klamm/cluster'
 import theirs from 'kafkajs'
@@ -32,6 +33,16 @@ export interface Programs {
   fill(library: Library, topic: string, count: number): Promise<void>
 }
 
+/**
+ * KafkaJS 2.2.4 ends a socket without removing its listeners (`Connection.disconnect`). If it has
+ * connected again when the broker's FIN arrives, it takes that for the end of the new socket, and
+ * its consumer crashes. So that no comparison depends on this race, an ended socket stays silent.
+ */
+const socketFactory: theirs.ISocketFactory = ({ host, port, onConnect }) => {
+  const socket = connect({ host, port }, onConnect)
+  return socket.once('finish', () => socket.removeAllListeners('end'))
+}
+
 /** `clusterOf` is called only when a program runs, so the cluster may be started later. */
 export function programsOn(clusterOf: () => Cluster): Programs {
   function kafkaOf(library: Library): theirs.Kafka {
@@ -40,6 +51,7 @@ export function programsOn(clusterOf: () => Cluster): Programs {
       brokers: [...clusterOf().bootstrapServers],
       logLevel: library.logLevel.NOTHING,
       retry: { retries: 3, initialRetryTime: 50 },
+      ...(library === theirs && { socketFactory }),
     })
   }
 
