@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { finished, type Started, startKlamm } from '../klamm-process.ts'
 
 const search = (...args: string[]): Started =>
@@ -24,10 +24,25 @@ test.each([
   expect(code).not.toBe(0)
 })
 
-test('a search without a conclusion exits with 12', async () => {
-  const { code, err } = await finished(search('--start-timeout-ms', '100', '--', 'sleep', '600'))
+test.each([
+  [1, []],
+  [12, ['--fail-on-gaps']],
+])('a first start that takes too long exits with %i, given %j', async (expected, flags) => {
+  const args = [...flags, '--start-timeout-ms', '100', '--', 'sleep', '600']
+  const { code, err } = await finished(search(...args))
   expect(err).toMatch(/inconclusive: .*did not connect .*KAFKA_BROKERS.*--start-timeout-ms/)
-  expect(code).toBe(12)
+  expect(code).toBe(expected)
+})
+
+test('the service and check keep an inherited KAFKA_BROKER, with a warning', async () => {
+  const show = (who: string): string => `echo ${who} has $KAFKA_BROKER`
+  const args = ['--timeout-ms', '1', '--check', `${show('check')}; false`, '--ready', 'has']
+  const service = ['sh', '-c', `${show('it')}; exit 3`]
+  vi.stubEnv('KAFKA_BROKER', 'own')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  expect((await finished(search('--', ...service))).err).toMatch(/env -u KAFKA_BROKER.*it has own/s)
+  const { err } = await finished(search(...args, '--', 'sh', '-c', 'echo has; sleep 600'))
+  expect(err).toContain('check has own')
 })
 
 test.each(['SIGINT', 'SIGKILL'] as const)("%s also ends the service's children", async signal => {

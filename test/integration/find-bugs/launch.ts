@@ -32,7 +32,14 @@ export async function commandOf(file: string): Promise<string[]> {
     await execute('javac', ['-proc:none', '-cp', classes, '-d', own, path])
     return ['java', '-XX:TieredStopAtLevel=1', '-cp', classes, basename(file, '.java')]
   }
-  const node = [process.execPath, '--no-warnings', path]
+  // Without it, each restart spends seconds on Klamm's TypeScript, which a user gets as a bundle.
+  const node = [
+    'env',
+    `NODE_COMPILE_CACHE=${join(cache, 'code')}`,
+    process.execPath,
+    '--no-warnings',
+    path,
+  ]
   if (!file.startsWith('nest-')) return node
   const nest = ['common', 'core', 'microservices'].map(name => `@nestjs/${name}@12.6.3`)
   const npm = ['npm', 'install', ...nest, 'kafkajs@2.2.4', '--prefix']

@@ -68,13 +68,34 @@ test.concurrent('a fixed port that is in use is refused', async () => {
 test.concurrent('a slow poll is learned, and a result that comes late is no bug', async () => {
   const env = { POLL_MS: '1000', LATE_MS: '3500' }
   const { message } = await search({ env, only: failedPut, lateResultMs: 0 })
-  expect(message).toMatch(/^inconclusive: .*came late; raise lateResultMs/)
+  expect(message).toMatch(/^inconclusive: .*came late. Raise lateResultMs/)
   expect(message).not.toContain('/outbox')
 })
 
-test.concurrent('a restart that takes too long is no bug', async () => {
-  const env = { STARTED_FILE: join(temporaryDirectory(), 'started') }
-  const only = 'kill:STORE_HOST PUT /orders/*'
-  const { message } = await search({ env, only, startTimeoutMs: 15_000 })
-  expect(message).toMatch(/^inconclusive: the service did not .*raise startTimeoutMs/)
+test.concurrent('only may name a slow poll', async () => {
+  const only = 'fail:STORE_HOST GET /outbox'
+  const env = { POLL_MS: '1600' }
+  expect(await search({ env, only })).toMatchObject({ covered: [only] })
 })
+
+const killedPut = 'kill:STORE_HOST PUT /orders/*'
+
+test.concurrent('a restart that takes too long is no bug', async () => {
+  const env = { STARTED_FILE: join(temporaryDirectory(), 'started'), RESTART_MS: '16000' }
+  const { message, fault } = await search({ env, only: killedPut, startTimeoutMs: 15_000 })
+  expect(message).toMatch(/^inconclusive: .*the service did not .*raise startTimeoutMs/)
+  expect(fault).toBe(killedPut)
+})
+
+test.concurrent('a restart that never ends is a bug', async () => {
+  const env = { STARTED_FILE: join(temporaryDirectory(), 'started') }
+  const { bug } = await search({ env, only: killedPut, startTimeoutMs: 15_000 })
+  expect(bug).toMatchObject({ fault: killedPut, outcome: 'unfinished' })
+}, 240_000)
+
+test.concurrent('a check that hangs after a fault is a bug', async () => {
+  let calls = 0
+  const check = (id: string): unknown => calls++ > 0 && (stored.has(id) || new Promise(() => {}))
+  const { bug } = await search({ check, only: failedPut, startTimeoutMs: 15_000, lateResultMs: 0 })
+  expect(bug).toMatchObject({ fault: failedPut, recurred: 2 })
+}, 240_000)

@@ -28,7 +28,7 @@ export function searchFlags(): Option[] {
     new Option('--check <command>', 'a shell command that exits with 0 if the result is right'),
     list('--dependency <variable[=url]>', 'a variable with an address whose requests get faults'),
     list('--relay-port <name=port>', 'a fixed port for the relay of Kafka or of a dependency'),
-    new Option('--fail-on-gaps', 'exit with 12 if a connection or dependency got no fault'),
+    new Option('--fail-on-gaps', 'exit with 12 if a server got no fault, or a limit is too short'),
     list('--allow-host <host>', 'another host on which a dependency may be'),
     number('--instances <count>', 'with 2, instances are also frozen (default: 1)'),
     new Option('--ready <text>', 'what the service prints once it takes work'),
@@ -69,22 +69,16 @@ export async function searchService(command: readonly string[], flags: SearchFla
       return [name, value]
     }),
   )
-  const relayPorts = relayPortsOf(relayPort)
+  const named = { dependencies, relayPorts: relayPortsOf(relayPort), allowHosts: allowHost }
   const { BugFoundError, InconclusiveError, findBugs } = await import('@klamm/testing/find-bugs')
   const { ShellCommands } = await import('@klamm/testing/internal/find-bugs/commands')
   using shell = new ShellCommands({ ...process.env, ...dependencies })
   const callbacks = { act: shell.callback(act), check: shell.callback(check), log: printStatus }
   try {
-    await findBugs({
-      ...options,
-      ...callbacks,
-      command,
-      dependencies,
-      relayPorts,
-      allowHosts: allowHost,
-    })
+    await findBugs({ ...options, ...callbacks, ...named, command })
   } catch (error) {
-    if (error instanceof InconclusiveError) {
+    // A limit that is too short even without a fault has always had the code of a ConfigError.
+    if (error instanceof InconclusiveError && (error.fault !== undefined || options.failOnGaps)) {
       printStatus(`klamm: ${error.message}`)
       throw new Exit('inconclusive')
     }

@@ -1,7 +1,7 @@
 // `act` and `check` as shell commands, for `klamm test`.
 
 import type { TestCluster } from '../test-cluster/test-cluster.ts'
-import { clusterVariables } from './instance.ts'
+import { withCluster } from './instance.ts'
 import { type ProcessGroup, startGroup, success } from './process-group.ts'
 
 const maxOutputLength = 3_000
@@ -17,7 +17,7 @@ export class ShellCommands implements Disposable {
   /** The result rejects with the end of the command's output, unless that exits with 0. */
   callback(command: string): (id: string, cluster: TestCluster) => Promise<void> {
     return async (id, cluster) => {
-      const env = { ...this.#env, ...clusterVariables(cluster), KLAMM_RUN_ID: id }
+      const env = { ...withCluster(this.#env, cluster), KLAMM_RUN_ID: id }
       let output = ''
       // It still runs if it has timed out.
       this.#latest?.signal('SIGKILL')

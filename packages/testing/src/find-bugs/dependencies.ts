@@ -40,6 +40,9 @@ const dsn = /^((?:.*@)?tcp\(|jdbc:oracle:thin:.*@\/*)()([\w.-]+|\[[\da-f:]+\]):(
 const hostKeyword = /(?<=(?:^|[\s;])(?:host|server)=)[\w.:-]+(?=$|[\s;])/i
 const portKeyword = /(?<=(?:^|[\s;])port=)\d+(?=$|[\s;])/i
 
+const expected = 'must be host:port, or a URL or connection string with one host and its port'
+const needsPort = 'must be host:port, or have its port in a variable, as DB_HOST in DB_PORT'
+
 const isPort = (value: unknown): boolean => /^\d+$/.test(`${value}`)
 const isHost = (value: unknown): boolean => /^(?!\d+$)([\w.-]+|::1)$/.test(`${value ?? ''}`)
 /** `DB_HOST` and `DB_PORT` have the same. */
@@ -63,7 +66,8 @@ export function locate(given: string): Located | undefined {
   const [, before = '', word = '', name = '', digits, after = ''] = match
   const scheme = word.toLowerCase()
   const replaced = (relay: string, own: number): string => `${before}${relay}:${own}${after}`
-  return { host: name, port: Number(digits ?? defaultPorts[scheme]), scheme, replaced }
+  const bare = name.replace(/[[\]]/g, '')
+  return { host: bare, port: Number(digits ?? defaultPorts[scheme]), scheme, replaced }
 }
 
 /** `env` has the service's other variables, in which a host may have its port, or the reverse. */
@@ -86,11 +90,7 @@ export function dependenciesOf(
       ? [partner(name, isHost), name]
       : [name, partner(name, isPort)]
     if (hostName !== name && names.includes(hostName ?? '')) return []
-    if (portName === undefined)
-      return refuse(
-        name,
-        'must be host:port, or have its port in a variable, as DB_HOST in DB_PORT',
-      )
+    if (portName === undefined) return refuse(name, needsPort)
     const address = { host: all[hostName ?? ''] ?? 'localhost', port: Number(all[portName]) }
     const { relay, ...checked } = checkedAddress(name, address, allowed)
     const through = (port: number): Record<string, string> => ({
@@ -106,13 +106,9 @@ function inOneVariable(variable: string, value: string, allowed: readonly string
   if (/[?&](host|hostaddr|port)=/i.test(value))
     refuse(variable, 'has a host or port in its query, by which the service would bypass the relay')
   const { relay, ...address } = checkedAddress(variable, found, allowed)
-  const through = (port: number): Record<string, string> => ({
-    [variable]: found.replaced(relay, port),
-  })
+  const through: Dependency['through'] = port => ({ [variable]: found.replaced(relay, port) })
   return { variable, ...address, scheme: found.scheme, through }
 }
-
-const expected = 'must be host:port, or a URL or connection string with one host and its port'
 
 function checkedAddress(
   variable: string,
@@ -120,7 +116,7 @@ function checkedAddress(
   allowed: readonly string[],
 ): Address & { relay: string } {
   if (!(port > 0 && port < 65_536)) refuse(variable, expected)
-  const host = name.replace(/[[\]]/g, '').toLowerCase()
+  const host = name.toLowerCase()
   if (!isLoopback(host) && !allowed.some(each => each.toLowerCase() === host)) {
     const why = `is on the host ${host}, and the search repeats and interrupts writes`
     refuse(variable, `${why}. If it is meant for tests, name it in allowHosts or --allow-host`)

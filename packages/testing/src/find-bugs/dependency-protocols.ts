@@ -1,19 +1,17 @@
 // Names the requests to a dependency. The first bytes of a connection tell its protocol. A name has
-// only verbs, tables and paths, and no values, keys, headers or queries.
+// only verbs, tables and paths, and no values, keys, headers or queries. Programs keep names and
+// numbers in `only` and `skip`, so a request that a release has not counted needs a new name.
 
-import { type EndOf, endOfMongo, endOfPostgres, endOfRedis, Framer } from './framing.ts'
+import { endOfMongo, endOfPostgres, endOfRedis, Framer } from './framing.ts'
 import type { Protocol, Request } from './relay.ts'
 
 /**
  * Names the request that begins in some whole messages, or in a chunk if there is no framer.
- * `isAnswered` says that the server has sent last.
+ * `isAnswered` says that no request waits for a response.
  */
 type Namer = (messages: readonly Buffer[], isAnswered: boolean) => Request | undefined
 
-interface Reader {
-  readonly namer: Namer
-  readonly framer?: Framer
-}
+type Reader = readonly [Namer, Framer?]
 
 const httpLine = /^([A-Z]{3,7}) (\/[^\s?#;]*)\S* HTTP\/1/
 const redisCommand = /^\*\d+\r\n\$\d+\r\n([a-z._]{1,30})\r\n/i
@@ -27,10 +25,11 @@ const maxStatements = 10_000
 /** A name is taken from the start of a statement. */
 const maxNamedBytes = 64 * 1024
 const unnamedInSql = /^(BEGIN|START|SET|SHOW|DEALLOCATE|)$/
+const afterSetUp = / after \w+$/
 const mongoOpcodes = { query: 2004, message: 2013 }
-const unnamedInMongo = /^(hello|ismaster|ping|buildinfo|sasl\w+|endsessions)$/i
 const mysqlGreeting = 10
-const mysqlCommands = { quit: 1, query: 3, prepare: 22, execute: 23, longData: 24, close: 25 }
+const mysqlCommands = { query: 3, prepare: 22, execute: 23 }
+const unansweredInMysql: Readonly<Record<number, string>> = { 1: 'QUIT', 24: 'DATA', 25: 'CLOSE' }
 
 export function dependencyProtocol(): Protocol {
   let reader: Reader | undefined
@@ -42,21 +41,22 @@ export function dependencyProtocol(): Protocol {
       if (reader === undefined) {
         const code =
           chunk.length >= 8 && chunk.readInt32BE() === chunk.length && chunk.readInt16BE(4)
-        if (code === postgresCodes.startup) reader = framed(postgres(), endOfPostgres)
+        if (code === postgresCodes.startup) reader = [postgres(), new Framer(endOfPostgres)]
         if (reader !== undefined || code === postgresCodes.encryption) return [{ bytes: chunk }]
         reader = readerOf(chunk)
       }
-      const messages = reader.framer?.push(chunk) ?? [chunk]
+      const [namer, framer] = reader
+      const messages = framer?.push(chunk) ?? [chunk]
       if (messages.length === 0) return []
-      const request = (reader.framer?.isLost ? unread : reader.namer)(messages, isAnswered)
+      const named = namer(messages, open.length === 0)
+      const request = named && { ...named, isUncounted: !isAnswered }
       // The end of a TLS handshake may get no response.
       isAnswered &&= request === undefined
-      if (request !== undefined) open.push(request)
+      if (request !== undefined && !request.hasNoResponse) open.push(request)
       return [{ bytes: Buffer.concat(messages), request }]
     },
     fromServer(bytes) {
-      if (!hasClientSent && bytes[3] === 0 && bytes[4] === mysqlGreeting)
-        reader = { namer: mysql() }
+      if (!hasClientSent && bytes[3] === 0 && bytes[4] === mysqlGreeting) reader = [mysql()]
       if (bytes.toString('latin1', 0, 12) === 'HTTP/1.1 100') return [{ bytes, answers: [] }]
       isAnswered = true
       return [{ bytes, answers: open.splice(0) }]
@@ -64,24 +64,17 @@ export function dependencyProtocol(): Protocol {
   }
 }
 
-const framed = (namer: Namer, endOf: EndOf): Reader => ({ namer, framer: new Framer(endOf) })
-
 function readerOf(first: Buffer): Reader {
   const text = first.toString('latin1')
   const isWhole = first.length >= 16 && first.readInt32LE() === first.length
   if (isWhole && Object.values(mongoOpcodes).includes(first.readInt32LE(12)))
-    return framed(mongo, endOfMongo)
-  if (first[0] === tlsRecord.handshake) return { namer: tls }
-  if (/^\*\d+\r\n/.test(text)) return framed(redis, endOfRedis)
-  return { namer: httpLine.test(text) ? http : unknown }
+    return [mongo(), new Framer(endOfMongo)]
+  if (first[0] === tlsRecord.handshake) return [tls]
+  if (/^\*\d+\r\n/.test(text)) return [redis, new Framer(endOfRedis)]
+  return [httpLine.test(text) ? http : unknown]
 }
 
 const unknown: Namer = (_, isAnswered) => (isAnswered ? { name: 'request' } : undefined)
-
-export const afterUnreadable = 'after a message that could not be read'
-
-const unread: Namer = (_, isAnswered) =>
-  isAnswered ? { name: 'request', detail: afterUnreadable } : undefined
 
 const tls: Namer = ([chunk = Buffer.alloc(0)], isAnswered) => {
   for (let at = 0; isAnswered && at + 5 <= chunk.length; at += 5 + chunk.readUInt16BE(at + 3))
@@ -89,39 +82,46 @@ const tls: Namer = ([chunk = Buffer.alloc(0)], isAnswered) => {
   return undefined
 }
 
-/** A driver's `hello` waits for seconds on a connection of its own, so it must be no request. */
-const mongo: Namer = ([message = Buffer.alloc(0)]) => {
-  const opcode = message.length > 26 && message.readInt32LE(12)
-  if (opcode === mongoOpcodes.query && message.includes('admin.$cmd\0')) return undefined
-  if (opcode !== mongoOpcodes.message) return { name: 'request' }
-  // A sequence of documents may come before the command.
-  const at = message[20] === 1 ? 21 + message.readUInt32LE(21) : 20
-  const text = message.toString('latin1', at + 5, at + 200)
-  const [, type, command = '', target] = /^(.)(\w+)\0(?:.{4}([\w.-]+)\0)?/s.exec(text) ?? []
-  if (unnamedInMongo.test(command)) return undefined
-  const hasNoResponse = (message.readUInt32LE(16) & 2) !== 0
-  const detail = type === '\x02' && target ? `${command} ${target}` : command
-  return { name: 'request', detail, hasNoResponse }
+/** After its handshake, a driver repeats `hello` on a timer, without a session. */
+function mongo(): Namer {
+  let count = 0
+  return ([message = Buffer.alloc(0)]) => {
+    count += 1
+    const opcode = message.length > 26 && message.readInt32LE(12)
+    const isModern = opcode === mongoOpcodes.message
+    if (!isModern && opcode !== mongoOpcodes.query) return { name: 'request' }
+    // A sequence of documents may come before the command, and a namespace before a query.
+    const modernAt = message[20] === 1 ? 22 + message.readUInt32LE(21) : 21
+    const at = isModern ? modernAt : message.indexOf(0, 20) + 9
+    const text = message.toString('latin1', at + 4, at + 200)
+    const [, type, command = '', target] = /^(.)(\w+)\0(?:.{4}([\w.-]+)\0)?/s.exec(text) ?? []
+    if (count > 1 && /^(hello|ismaster)$/i.test(command) && !message.includes('lsid\0')) return
+    const hasNoResponse = isModern && (message.readUInt32LE(16) & 2) !== 0
+    const detail = type === '\x02' && target ? `${command} ${target}` : command
+    return { name: 'request', detail, hasNoResponse }
+  }
 }
 
 /** A command is a packet with the number 0. Some have no response, and may precede another. */
 function mysql(): Namer {
-  const { quit, query, prepare, execute, longData, close } = mysqlCommands
+  const { query, prepare, execute } = mysqlCommands
   let isEncrypted = false
   return ([chunk = Buffer.alloc(0)], isAnswered) => {
     // The request for TLS is the only packet of 32 bytes with the number 1.
     isEncrypted ||= chunk.toString('hex', 0, 4) === '20000001'
+    let unanswered: string | undefined
     for (let at = 0; isAnswered && at < chunk.length; at += 4 + chunk.readUIntLE(at, 3)) {
       if (isEncrypted || at + 5 > chunk.length) return { name: 'request' }
       if (chunk[at + 3] !== 0) return { name: 'request', detail: 'login' }
-      const command = chunk[at + 4]
-      if (command === quit || command === longData || command === close) continue
-      if (command === execute) return { name: 'request', detail: 'EXECUTE' }
-      if (command !== query && command !== prepare) return { name: 'request' }
+      const command = chunk.readUInt8(at + 4)
+      unanswered = unansweredInMysql[command]
+      if (unanswered !== undefined) continue
+      if (command !== query && command !== prepare)
+        return { name: 'request', detail: command === execute ? 'EXECUTE' : `command ${command}` }
       const name = statementName(chunk.toString('utf8', at + 5).replace(/"(\\.|[^"])*("|$)/g, ' '))
       return { name: 'request', detail: command === prepare ? `PREPARE ${name}` : name }
     }
-    return undefined
+    return unanswered ? { name: 'request', detail: unanswered, hasNoResponse: true } : undefined
   }
 }
 
@@ -162,11 +162,12 @@ function postgres(): Namer {
     }
     const isWhole = isBetweenRequests && /^[^QS]*[QS]$/.test(types)
     isBetweenRequests = /[QSp]$/.test(types)
-    const verb = names.find(each => !unnamedInSql.test(each))
+    const named = names.filter(each => !unnamedInSql.test(each))
+    const verb = named.find(each => !afterSetUp.test(each)) ?? named[0]
     if (verb === undefined) return undefined
     const ends = verb === 'COMMIT' || verb === 'ROLLBACK'
     const name = ends && previous ? `${verb} after ${previous}` : verb
-    previous = ends ? '' : verb
+    if (!afterSetUp.test(verb)) previous = ends ? '' : verb
     const refuse = () => ({ error: 'SQLSTATE 57014, as for a timeout', send: failingQuery() })
     return { name, refuse: isWhole && !ends ? refuse : undefined }
   }
@@ -183,15 +184,18 @@ function failingQuery(): Buffer {
 
 const commentOrLiteral = /--.*|\/\*[\s\S]*?(\*\/|$)|'(\\.|[^'])*('|$)|(\$[a-z_]*\$)[\s\S]*?(\4|$)/gi
 
-const verbOf = (sql: string): string => /[a-z]+/i.exec(sql)?.[0].toUpperCase() ?? ''
-
-/** Several statements in one query are named by the first that does more than prepare the rest. */
+/** A query whose first statement only prepares the rest is named as `UPDATE a after SET`. */
 function statementName(sql: string): string {
-  const statements = sql.replace(commentOrLiteral, ' ').replace(/["`]/g, '').split(';')
-  const first = statements.findIndex(each => !unnamedInSql.test(verbOf(each)))
-  const text = statements.slice(Math.max(0, first)).join(';')
-  const verb = verbOf(text)
-  if (first === -1) return verb
+  const text = sql.replace(commentOrLiteral, ' ').replace(/^\s*BEGIN\s*;|["`]/gi, '')
+  const whole = verbAndTable(text)
+  if (!unnamedInSql.test(whole)) return whole
+  const statements = text.split(';').map(verbAndTable)
+  const later = statements.find(each => !unnamedInSql.test(each))
+  return later === undefined ? whole : `${later} after ${whole}`
+}
+
+function verbAndTable(text: string): string {
+  const verb = /[a-z]+/i.exec(text)?.[0].toUpperCase() ?? ''
   const write = /(?:^|[()])\s*(INSERT\s+INTO|UPDATE|DELETE\s+FROM)\s+([\w.]{1,100})/i.exec(text)
   if (write) return `${write[1]?.toUpperCase().replace(/\s+/, ' ')} ${write[2]}`
   const table = /\bFROM\s+([\w.]{1,100})/i.exec(text)?.[1]

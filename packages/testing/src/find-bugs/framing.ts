@@ -4,13 +4,12 @@
  * The end of the message that begins at `at`. If that is not complete, it returns an offset after
  * the bytes up to which the message goes at least, and NaN if this is no message of the protocol.
  */
-export type EndOf = (bytes: Buffer, at: number) => number
+type EndOf = (bytes: Buffer, at: number) => number
 
-const maxMessageBytes = 16 * 1024 * 1024
+/** PostgreSQL's limit, which is the highest. */
+const maxMessageBytes = 1024 ** 3
 
 export class Framer {
-  /** A message was malformed or too long, so the bytes since then pass as they come. */
-  isLost = false
   readonly #endOf: EndOf
   #held: Buffer[] = []
   #missing = 0
@@ -19,7 +18,7 @@ export class Framer {
     this.#endOf = endOf
   }
 
-  /** Returns the messages that the chunk completes. */
+  /** Returns the messages that the chunk completes. What is malformed passes on as one. */
   push(chunk: Buffer): Buffer[] {
     this.#held.push(chunk)
     this.#missing -= chunk.length
@@ -27,16 +26,15 @@ export class Framer {
     const bytes = Buffer.concat(this.#held.splice(0))
     const messages: Buffer[] = []
     for (let at = 0; at < bytes.length; ) {
-      const end = this.isLost ? bytes.length : this.#endOf(bytes, at)
-      if (!(end > at && end - at <= maxMessageBytes) && !this.isLost) this.isLost = true
-      else if (end > bytes.length) {
+      const stated = this.#endOf(bytes, at)
+      const end = stated > at && stated - at <= maxMessageBytes ? stated : bytes.length
+      if (end > bytes.length) {
         this.#held = [bytes.subarray(at)]
         this.#missing = end - bytes.length
         break
-      } else {
-        messages.push(bytes.subarray(at, end))
-        at = end
       }
+      messages.push(bytes.subarray(at, end))
+      at = end
     }
     return messages
   }

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { dependenciesOf } from './dependencies.ts'
-import { dependencyProtocol } from './dependency-protocols.ts'
-import { connectionGaps, dependencyGaps, type Sightings, unreadGaps } from './gaps.ts'
+import { connectionGaps, dependencyGaps, type Sightings } from './gaps.ts'
 
 const local = (port: number) => ({ host: '127.0.0.1', port })
 const seen: Sightings = {
@@ -33,18 +32,10 @@ test('a detached process is a gap', () => {
   expect(connectionGaps({ ...seen, detachedPid: 77 })[0]?.text).toMatch(/process 77 .* group/)
 })
 
-test('requests after a message that is too large are a gap', () => {
-  const [sent] = dependencyProtocol().fromClient(Buffer.from('*3\r\n$3\r\nSET\r\n$17000000\r\n'))
-  const key = `CACHE ${sent?.request?.name} (${sent?.request?.detail})`
-  expect(unreadGaps(['DB COMMIT', key, key])).toEqual([
-    { subject: 'CACHE', text: expect.stringContaining('over 16 MiB') },
-  ])
-})
-
 test('each dependency without a fault is a gap', () => {
-  expect(dependencyGaps(seen, new Set()).map(({ text }) => text)).toEqual([
+  expect(dependencyGaps(seen, []).map(({ text }) => text)).toEqual([
     expect.stringMatching(/^MONGO got no fault.*directConnection/),
     'the service never connected to the address that it got for API',
   ])
-  expect(dependencyGaps(seen, new Set(['MONGO', 'API']))).toEqual([])
+  expect(dependencyGaps(seen, ['MONGO', 'API'])).toEqual([])
 })

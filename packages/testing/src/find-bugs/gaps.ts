@@ -1,7 +1,6 @@
 // Decides which connections and dependencies a search has missed, and how to reach each.
 
 import { type Dependency, isLoopback, locate, type Variables } from './dependencies.ts'
-import { afterUnreadable } from './dependency-protocols.ts'
 import type { Address } from './sockets.ts'
 
 export interface Gap {
@@ -61,14 +60,12 @@ function remedy({ host, port }: Address, address: string, seen: Sightings): stri
     return `${cause}. If the service has that address elsewhere, ${fixed(named.variable)}`
   }
   const allow = isLoopback(host) ? '' : ', and its host to allowHosts if it is meant for tests'
-  const [variable] =
-    Object.entries(seen.env).find(([name, value = '']) => {
-      if (value === `${port}`) return /PORT/i.test(name)
-      const found = locate(value)
-      return (
-        found?.port === port && isLoopback(found.host.replace(/[[\]]/g, '')) === isLoopback(host)
-      )
-    }) ?? []
+  const hasAddress = ([name, value = '']: [string, string | undefined]): boolean => {
+    if (value === `${port}`) return /PORT/i.test(name)
+    const found = locate(value)
+    return found?.port === port && isLoopback(found.host) === isLoopback(host)
+  }
+  const [variable] = Object.entries(seen.env).find(hasAddress) ?? []
   if (variable !== undefined)
     return `Add ${variable} to dependencies, or pass --dependency ${variable}${allow}`
   const line = `dependencies: { NAME: '${address}' }, or pass --dependency NAME=${address}`
@@ -76,9 +73,9 @@ function remedy({ host, port }: Address, address: string, seen: Sightings): stri
 }
 
 /** `faulted` has the targets of the faults that were injected, or that the options exclude. */
-export function dependencyGaps(seen: Sightings, faulted: ReadonlySet<string>): Gap[] {
+export function dependencyGaps(seen: Sightings, faulted: readonly string[]): Gap[] {
   return seen.dependencies
-    .filter(({ variable }) => !faulted.has(variable))
+    .filter(({ variable }) => !faulted.includes(variable))
     .map(({ variable, scheme }) => {
       const hint = scheme === 'mongodb' ? '. A replica set needs directConnection=true' : ''
       const text = seen.targets.includes(variable)
@@ -86,17 +83,6 @@ export function dependencyGaps(seen: Sightings, faulted: ReadonlySet<string>): G
         : `the service never connected to the address that it got for ${variable}`
       return { subject: variable, text }
     })
-}
-
-/** `keys` are those of the requests in a run without faults. */
-export function unreadGaps(keys: readonly string[]): Gap[] {
-  const lost = keys.filter(key => key.endsWith(`(${afterUnreadable})`))
-  return [...new Set(lost.map(key => key.split(' ')[0] ?? ''))].map(subject => ({
-    subject,
-    text:
-      `a message to ${subject} was malformed or over 16 MiB, so later requests are only numbered, ` +
-      'and fail closes their connection instead of returning an error',
-  }))
 }
 
 /** The result has gone somewhere, also if no connection was seen. */

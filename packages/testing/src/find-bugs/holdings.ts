@@ -6,6 +6,8 @@ import { helperClientId } from '@klamm/cluster/internal/faults/fault'
 import { AlterJobs, encodeRequest } from '@klamm/protocol'
 import type { TestCluster } from '../test-cluster/test-cluster.ts'
 
+export type Stage = 'connected' | 'joined' | 'fetching' | 'claiming'
+
 interface BullmqLock {
   /** Of the queue's leader. */
   readonly port: number
@@ -19,7 +21,7 @@ const skippedLockMs = 24 * 3_600_000
 
 export class Holdings {
   /** How far the process has come since its start. */
-  readonly stages = new Set<'connected' | 'joined' | 'fetching' | 'claiming'>()
+  readonly stages = new Set<Stage>()
   /** The group of each member id. */
   readonly members = new Map<string, string>()
   readonly transactionalIds = new Set<string>()

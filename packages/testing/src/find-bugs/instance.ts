@@ -27,14 +27,17 @@ const restartDelayMs = 50
 const lastRequestsMs = 300
 const maxReadyLength = 4_096
 
-/** The variables by which a process finds the cluster. */
-export function clusterVariables(
+/** Adds the variables by which a process finds the cluster. */
+export function withCluster(
+  env: NodeJS.ProcessEnv,
   cluster: TestCluster,
   servers = cluster.bootstrapServers,
-): Record<string, string> {
+): NodeJS.ProcessEnv {
   const [brokers, [registry]] = [servers.join(), cluster.schemaRegistryUrls]
   return {
-    KAFKA_BROKER: servers[0] ?? '',
+    ...env,
+    // Programs from before this variable may use it for something else.
+    KAFKA_BROKER: env.KAFKA_BROKER ?? servers[0],
     KAFKA_BROKERS: brokers,
     KAFKA_BOOTSTRAP_SERVERS: brokers,
     KLAMM_BROKERS: brokers,
@@ -71,11 +74,8 @@ export class Instance implements AsyncDisposable {
   async start(): Promise<void> {
     const { settings, cluster, work } = this.#around
     const env: NodeJS.ProcessEnv = { PYTHONUNBUFFERED: '1', ...process.env, ...settings.env }
-    for (const each of settings.dependencies)
-      Object.assign(
-        env,
-        each.through(await this.#relay(each.variable, 0, each, dependencyProtocol)),
-      )
+    for (const { variable, through, ...to } of settings.dependencies)
+      Object.assign(env, through(await this.#relay(variable, 0, to, dependencyProtocol)))
     const ports = new Map<number, number>()
     const onWork = (what: string): void => this.#around.run.gotWork(this, what)
     const onEvent = (what: string): void => this.#around.run.note(`${this.name} ${what}`)
@@ -86,9 +86,8 @@ export class Instance implements AsyncDisposable {
       ports.set(port, await this.#relay('Kafka', i, { host: '127.0.0.1', port }, protocol))
     }
     const servers = [...ports.values()].map(port => `127.0.0.1:${port}`)
-    Object.assign(env, clusterVariables(cluster, servers), { KLAMM_INSTANCE: `${this.#number}` })
-    env.KAFKA_BROKER = settings.env?.KAFKA_BROKER ?? env.KAFKA_BROKER
-    this.#supervising = this.#supervise(env).catch(error =>
+    env.KLAMM_INSTANCE = `${this.#number}`
+    this.#supervising = this.#supervise(withCluster(env, cluster, servers)).catch(error =>
       this.#around.run.exited(this, `${error}`),
     )
   }
@@ -125,8 +124,7 @@ export class Instance implements AsyncDisposable {
   async #relay(target: string, index: number, to: Address, read: () => Protocol): Promise<number> {
     const ownPort = this.#around.settings.relayPorts.get(target)?.[index]
     const relay = await startRelay({
-      host: to.host,
-      port: to.port,
+      ...to,
       ownPort,
       onConnection: () => {
         this.targets.add(target)
@@ -137,9 +135,7 @@ export class Instance implements AsyncDisposable {
     }).catch(error => {
       if (ownPort === undefined) throw error
       const what = `the relay for ${target} cannot listen on port ${ownPort}: ${systemCode(error)}`
-      throw new ConfigError(
-        `${what}. A port in relayPorts must be free, so move the server there to another`,
-      )
+      throw new ConfigError(`${what}. A port in relayPorts must be free; move the server there`)
     })
     this.relayPorts.push(relay.port)
     return this.#relays.use(relay).port

@@ -22,8 +22,10 @@ export type Plan = readonly PlannedFault[]
  * ones, but the requests of an unknown protocol share a name without being a loop.
  */
 export function maxNth(point: string): number {
-  return /^\S+ (encrypted )?request$/.test(point) ? 20 : 3
+  return isNumbered(point) ? 20 : 3
 }
+
+export const isNumbered = (point: string): boolean => /^\S+ (encrypted )?request$/.test(point)
 
 export function faultsAt(points: readonly string[], instances: number): PlannedFault[] {
   const counts = new Map<string, number>()

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { pollsIn, type Sent, suspectsIn } from './polls.ts'
 
 function sent(key: string, atMs: number, more: Partial<Sent> = {}): Sent {
-  return { key, atMs, pauseMs: 900, hasId: false, isAcknowledgement: false, ...more }
+  return { point: key, key, atMs, pauseMs: 900, hasId: false, isAcknowledgement: false, ...more }
 }
 
 test('a request to a dependency after a pause and without the id may be a poll', () => {

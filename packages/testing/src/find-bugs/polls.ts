@@ -1,6 +1,7 @@
 // Tells the requests that a timer sends from those that belong to the work.
 
 export interface Sent {
+  readonly point: string
   /** The point, with the request's detail if it has one. */
   readonly key: string
   readonly atMs: number

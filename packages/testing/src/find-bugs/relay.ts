@@ -8,8 +8,10 @@ import { systemCode } from '@klamm/base/node'
 export interface Request {
   /** The same in every run, and free of the values that the request carries. */
   readonly name: string
-  /** What a request is whose name only counts it. Faults are not addressed by it. */
+  /** What a request is whose name only counts it. */
   readonly detail?: string
+  /** It has no number, so its faults are addressed by its detail. */
+  readonly isUncounted?: boolean
   /** It tells the broker that work is done. */
   readonly isAcknowledgement?: boolean
   readonly hasNoResponse?: boolean

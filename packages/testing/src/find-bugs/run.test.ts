@@ -1,25 +1,27 @@
 import { expect, test } from 'vitest'
 import { parsePlan } from './plan.ts'
 import { eventsOf, outputSection, runText } from './report.ts'
-import { Run } from './run.ts'
+import { Run, type RunContext } from './run.ts'
 import { settingsOf } from './settings.ts'
 
-function start(fault: string) {
+function start(fault: string, more: Partial<RunContext> = {}) {
   const run = new Run('100000000', parsePlan(fault), {
     settings: settingsOf({ command: 'true', act() {}, check() {} }),
     signal: new AbortController().signal,
     polling: new Set(),
+    busyPoints: new Set(),
     checkPoints: new Set(['DB GET']),
     startKeys: new Set(['DB CREATE']),
     holdMs: 0,
     quietMs: 0,
     isStarting: () => false,
     hasWorkLeft: async () => false,
+    ...more,
   })
   const exit = Promise.withResolvers<boolean>()
   const sender = { name: 'it', async kill() {}, async freeze() {}, terminate: () => exit.promise }
-  const send = async (name: string): Promise<string> =>
-    (await run.onRequest(sender, 'DB', { name }, Buffer.alloc(0))).action
+  const send = async (name: string, facts: object = {}, bytes = ''): Promise<string> =>
+    (await run.onRequest(sender, 'DB', { name, ...facts }, Buffer.from(bytes))).action
   return { run, send, exit, sender }
 }
 
@@ -38,6 +40,32 @@ test('the requests that check causes are not work, and get no faults', async () 
   expect(eventsOf(run)).toEqual(['it sent SET to DB'])
   run.isChecking = false
   expect(await send('GET')).toBe('fail')
+})
+
+test('beside a fast poll, only requests with the id are numbered, and others are named', async () => {
+  const polls = { busyPoints: new Set(['DB request']), polling: new Set(['DB request (SELECT)']) }
+  const { run, send } = start('fail:DB GET', polls)
+  for (const detail of ['SELECT', 'BEGIN']) await send('request', { detail })
+  await send('request', { detail: 'INSERT' }, run.id)
+  await send('request', { detail: 'PREPARE', isUncounted: true }, run.id)
+  expect(run.points).toEqual(['DB request (BEGIN)', 'DB request', 'DB request (PREPARE)'])
+})
+
+test('a request of the work keeps its number if a slow poll has the same', async () => {
+  const { run, send } = start('fail:DB request', { polling: new Set(['DB request (BEGIN)']) })
+  run.activeMs -= 1_000
+  expect(await send('request', { detail: 'BEGIN' })).toBe('pass')
+  run.activeMs = Number.POSITIVE_INFINITY
+  expect(await send('request', { detail: 'BEGIN' })).toBe('fail')
+})
+
+test('a freeze ends once no work is left, although a lasting fault counts as activity', async () => {
+  const settings = settingsOf({ command: 'true', act() {}, check() {}, timeoutMs: 600_000 })
+  const { run, send, sender } = start('freeze:DB SET', { settings })
+  Object.assign(sender, { freeze: (meanwhile: () => Promise<void>) => meanwhile() })
+  const sending = send('SET')
+  run.activeMs = Number.POSITIVE_INFINITY
+  expect([await sending, run.isComplete]).toEqual(['pass', true])
 })
 
 test('the output keeps the message of a long error', () => {

@@ -2,8 +2,8 @@
 
 import { waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
-import type { FaultKind, Plan } from './plan.ts'
-import type { Sent } from './polls.ts'
+import { type FaultKind, isNumbered, type Plan } from './plan.ts'
+import { type Sent, timerPauseMs } from './polls.ts'
 import type { Request, Verdict } from './relay.ts'
 import type { Settings } from './settings.ts'
 import { oneLine } from './text.ts'
@@ -26,8 +26,10 @@ export interface RunEvent {
 export interface RunContext {
   readonly settings: Settings
   readonly signal: AbortSignal
-  /** The points that the service also sends while it has no work. */
+  /** The requests that the service also sends while it has no work. */
   readonly polling: ReadonlySet<string>
+  /** The points that it has repeated right after its start. They count only with the run's id. */
+  readonly busyPoints: ReadonlySet<string>
   /** The points that the service sends for `check`, if that calls it. */
   readonly checkPoints: ReadonlySet<string>
   /** The requests of the first start. */
@@ -78,6 +80,8 @@ export class Run {
   readonly #received = new Map<string, number>()
   /** The instances that were restarted, and have done nothing but start since. */
   readonly #starting = new Set<string>()
+  /** Unlike `activeMs`, it does not move while a fault lasts. */
+  #progressMs = now()
   #output = ''
   #isRetryLoop = false
   #frozeInVain = false
@@ -137,23 +141,25 @@ export class Run {
     request: Request,
     bytes: Buffer,
   ): Promise<Verdict> {
-    const { settings, polling, checkPoints, startKeys } = this.#context
-    const shown = target === 'Kafka' ? request.name : settings.redact(request.name)
-    const name = oneLine(shown).replaceAll(this.id, '*')
-    const point = `${target} ${name}`
-    const detail = request.detail
-      ? ` (${settings.redact(request.detail).replaceAll(this.id, '*')})`
-      : ''
-    const [key, hasId] = [point + detail, bytes.includes(this.id)]
-    if (polling.has(key) && !hasId) return { action: 'pass' }
+    const { settings, polling, busyPoints, checkPoints, startKeys } = this.#context
+    const shown = (text: string): string =>
+      oneLine(target === 'Kafka' ? text : settings.redact(text)).replaceAll(this.id, '*')
+    const counted = `${target} ${shown(request.name)}`
+    const name = shown(request.detail ? `${request.name} (${request.detail})` : request.name)
+    const [key, hasId] = [`${target} ${name}`, bytes.includes(this.id)]
+    const isBusy = busyPoints.has(counted) && !hasId
+    // The work may have the same request as a slow poll, and the numbers depend on it.
+    const mayBeWork = hasId || (!isBusy && isNumbered(counted) && this.idleMs <= timerPauseMs)
+    if ((polling.has(key) && !mayBeWork) || (isBusy && !request.detail)) return { action: 'pass' }
     if (this.isChecking && checkPoints.has(key)) return { action: 'pass' }
+    const point = isBusy || request.isUncounted ? key : counted
     const { isAcknowledgement = false } = request
     if (this.sent.length < maxEvents)
-      this.sent.push({ key, atMs: now(), pauseMs: this.idleMs, hasId, isAcknowledgement })
+      this.sent.push({ point, key, atMs: now(), pauseMs: this.idleMs, hasId, isAcknowledgement })
     const pause = isAcknowledgement ? 'acknowledgement' : 'other'
     this.pauses[pause] = Math.max(this.pauses[pause], this.idleMs)
     const kind = this.#faultAt(point)
-    const event = this.#record(`${sender.name} sent ${name}${detail} to ${target}`, point)
+    const event = this.#record(`${sender.name} sent ${name} to ${target}`, point)
     const isOfStart =
       this.#starting.has(sender.name) &&
       (startKeys.has(key) || this.#context.isStarting(sender.name))
@@ -165,7 +171,7 @@ export class Run {
     if (other)
       event.text += `\nthat request overlapped with ${other.what}, which had no response yet`
     // The story tells of a request that a fault holds anyway.
-    const entry = { point, what: kind === undefined && `${name}${detail} to ${target}` }
+    const entry = { point, what: kind === undefined && `${name} to ${target}` }
     this.open.add(entry)
     const onEnd = (how: string): void => {
       this.open.delete(entry)
@@ -222,9 +228,9 @@ export class Run {
         this.#lastReceiver !== sender || !(await this.#context.hasWorkLeft())
       await this.#until(settings.timeoutMs, hasMoved)
       this.#frozeInVain ||= !(await hasMoved())
-      // The other instance may not finish, because this one can have a lock in the database.
+      // While work is left, the other instance may be waiting for a lock of this one to expire.
       const isOver = async (): Promise<boolean> =>
-        this.idleMs > quietMs + ((await this.#context.hasWorkLeft()) ? delayMs : 0)
+        !(await this.#context.hasWorkLeft()) && now() - this.#progressMs > quietMs
       await this.#until(settings.timeoutMs, isOver)
     })
     this.note(`${sender.name} continued, and its ${name} arrived`)
@@ -255,6 +261,6 @@ export class Run {
 
   #progress(key: string): void {
     const isLoop = (this.#rounds.get(key) ?? 0) > maxRounds || this.events.length >= maxEvents
-    if (!isLoop && !this.#isRetryLoop) this.activeMs = now()
+    if (!isLoop && !this.#isRetryLoop) this.activeMs = this.#progressMs = now()
   }
 }

@@ -6,19 +6,12 @@ import { ConfigError } from '@klamm/base/env'
 import { systemCode } from '@klamm/base/node'
 import { startTestCluster } from '../test-cluster/test-cluster.ts'
 import type { Dependency } from './dependencies.ts'
-import {
-  connectionGaps,
-  dependencyGaps,
-  type Gap,
-  type Sightings,
-  unreadGaps,
-  unseenResult,
-} from './gaps.ts'
+import { connectionGaps, dependencyGaps, type Gap, type Sightings, unseenResult } from './gaps.ts'
 import { cheapFirst, faultsAt, maxNth, nameOf, orderPairs, type Plan, parsePlan } from './plan.ts'
 import { type Sent, suspectsIn, timerPauseMs } from './polls.ts'
 import { bugText, eventsOf, passText, type Result, runText } from './report.ts'
 import { maxEvents, maxRounds, now } from './run.ts'
-import { maxPauseMs, type Patience, raiseStartLimit, Service, slowRestart } from './service.ts'
+import { isTimeout, maxPauseMs, notRestarted, raiseStartLimit, Service } from './service.ts'
 import { clusterOptions, type Settings, settingsOf } from './settings.ts'
 import { oneLine } from './text.ts'
 import {
@@ -32,9 +25,12 @@ import { Work } from './work.ts'
 
 const repeatCount = 2
 /** The first failure has had its whole time to go away. */
-const repeatPatience: Patience = { workMs: 8_000, resultMs: 0 }
+const repeatWorkMs = 8_000
 /** The first run opens the connections. A run that shows a new poll is followed by another. */
-const roundsWithoutFaults = { least: 2, most: 4 }
+const cleanRuns = { least: 2, most: 4 }
+const inheritedBroker =
+  'warning: KAFKA_BROKER keeps the value that this process has. If the service finds its broker ' +
+  'by it, set env: { KAFKA_BROKER: undefined }, or run env -u KAFKA_BROKER klamm test'
 
 export async function search(options: FindBugsOptions): Promise<FindBugsReport> {
   const settings = settingsOf(options)
@@ -45,11 +41,13 @@ export async function search(options: FindBugsOptions): Promise<FindBugsReport> 
   await using cluster = await startTestCluster({ ...Object.fromEntries(spec), config })
   const work = new Work(cluster, await cluster.faults.logRequests({ api: 'OffsetFetch' }))
   await using service = new Service(settings, cluster, work)
+  if (process.env.KAFKA_BROKER && !('KAFKA_BROKER' in { ...options.env, ...options.dependencies }))
+    settings.log(inheritedBroker)
   settings.log('starting the service')
   await service.start()
   const report = await new Search(service).run()
   if (settings.failOnGaps && report.gaps?.length)
-    throw new InconclusiveError(`failOnGaps is set\n${passText(report)}`, report)
+    throw new InconclusiveError(`failOnGaps is set\n${passText(report)}`, { report })
   settings.log(passText(report))
   return report
 }
@@ -68,10 +66,9 @@ async function checkReachable(dependency: Dependency, settings: Settings): Promi
   }
 }
 
-/** A start that hangs cannot be told from a slow one. */
-function checkRestart(left: readonly string[], result: Result): void {
-  if (!left.includes(slowRestart)) return
-  throw new InconclusiveError(`${slowRestart} in time. ${raiseStartLimit}\n${runText(result)}`)
+function late(plan: Plan, what: string, result: Result): InconclusiveError {
+  const fault = nameOf(plan)
+  return new InconclusiveError(`after ${fault}, ${what}\n${runText(result)}`, { fault })
 }
 
 class Search {
@@ -91,6 +88,9 @@ class Search {
   async run(): Promise<FindBugsReport> {
     const { only, instances, pairsForMs, skip = [] } = this.#service.settings
     const points = await this.#watch()
+    // `only` may name a slow poll.
+    for (const { point } of only ?? [])
+      if (!points.includes(point)) this.#service.polling.delete(point)
     const isWanted = (plan: Plan): boolean => !skip.some(text => nameOf(plan).includes(text))
     const all = faultsAt(points, instances).map(fault => [fault])
     const { startMs, startKeys } = this.#service
@@ -108,14 +108,10 @@ class Search {
     if (this.#covered.length === 0) {
       const sent =
         [...new Set(points)].join('; ') || 'nothing that a relay saw; name its dependencies'
-      throw new ConfigError(
-        `no fault was injected. Without faults, the service sent: ${sent}${this.#connectionLines()}`,
-      )
+      throw this.#failure(`no fault was injected. Without faults, the service sent: ${sent}`)
     }
-    const pairs = cheapFirst(
-      orderPairs(groups, [...points, ...startKeys]).filter(isWanted),
-      startMs,
-    )
+    const ordered = orderPairs(groups, [...points, ...startKeys])
+    const pairs = cheapFirst(ordered.filter(isWanted), startMs)
     const endMs = now() + pairsForMs
     let tried = 0
     for (const plan of pairs)
@@ -144,18 +140,14 @@ class Search {
       )
     }
     const { timeoutMs, lateResultMs } = service.settings
-    const patience = { workMs: timeoutMs, resultMs: Math.max(timeoutMs, lateResultMs) }
     const watched = new Set<string>()
     for (let round = 1; ; round++) {
-      const result = await service.attempt([], patience)
+      const result = await service.attempt([], timeoutMs, Math.max(timeoutMs, lateResultMs))
       this.#checkTimeout(result)
       if (result.error !== undefined) {
         const what = `a run without faults must pass, but it failed\n${runText(result)}`
-        const hint =
-          result.run.sent.length > 0
-            ? ''
-            : '\nIf the service was still starting, set ready or --ready'
-        throw new ConfigError(what + hint + this.#connectionLines())
+        const hint = '\nIf the service was still starting, set ready or --ready'
+        throw this.#failure(result.run.sent.length > 0 ? what : what + hint)
       }
       for (const each of result.left) service.ignored.add(each)
       const { acknowledgement } = result.run.pauses
@@ -165,8 +157,7 @@ class Search {
       const suspects = [...service.suspects, ...suspectsIn(result.run.sent)].filter(
         key => !watched.has(key) && !service.polling.has(key),
       )
-      const { least, most } = roundsWithoutFaults
-      if (round >= (suspects.length > 0 ? most : least)) break
+      if (round >= (suspects.length > 0 ? cleanRuns.most : cleanRuns.least)) break
       for (const key of suspects) watched.add(key)
       if (suspects.length > 0) await service.confirmPolls(suspects)
     }
@@ -184,20 +175,19 @@ class Search {
   async #try(plan: Plan, progress: string): Promise<string[]> {
     const [service, name] = [this.#service, nameOf(plan)]
     service.settings.log(`[${progress}] ${name}`)
-    const { timeoutMs, lateResultMs, hasLateResultLimit } = service.settings
+    const { timeoutMs, lateResultMs, given } = service.settings
     // A poll may be what recovers the work, after a lease has run out.
-    const pollsMs = hasLateResultLimit ? 0 : maxRounds * service.pollIntervalMs
-    const patience = { workMs: timeoutMs + pollsMs, resultMs: lateResultMs + pollsMs }
-    const result = await service.attempt(plan, patience)
-    this.#checkTimeout(result)
+    const pollsMs = given.lateResultMs === undefined ? maxRounds * service.pollIntervalMs : 0
+    const result = await service.attempt(plan, timeoutMs + pollsMs, lateResultMs + pollsMs)
     const { run, error, left } = result
     if (error !== undefined && run.injected === 0) {
+      this.#checkTimeout(result)
       const before = this.#covered.at(-1) ?? 'none'
       const what = `a run failed before its fault was injected; the fault before it was: ${before}`
       throw new ConfigError(`${what}\n${runText(result)}`)
     }
     const stuck = error === undefined && left.length > 0 ? await service.restart() : left
-    checkRestart(stuck, result)
+    await this.#checkRestart(stuck, plan, result)
     if (error !== undefined || stuck.length > 0)
       throw await this.#confirm(plan.slice(0, run.injected || 1), result)
     if (left.length > 0)
@@ -211,15 +201,17 @@ class Search {
   async #confirm(plan: Plan, first: Result): Promise<BugFoundError> {
     const service = this.#service
     service.settings.log('that run failed; repeating it')
+    const { run, error, left } = first
+    const { timeoutMs } = service.settings
+    const workMs = left.length > 0 ? Math.min(timeoutMs, repeatWorkMs) : timeoutMs
     let [repeats, recurred, last] = [0, 0, first]
     for (let round = 0; round < repeatCount; round++) {
       if (last.left.length > 0 && (await service.restart()).length > 0) break
-      last = await service.attempt(plan, repeatPatience)
+      last = await service.attempt(plan, workMs, 0)
       if (last.run.injected < plan.length) continue
       repeats += 1
-      if (first.error === undefined ? last.left.length > 0 : last.error !== undefined) recurred += 1
+      if (error === undefined ? last.left.length > 0 : last.error !== undefined) recurred += 1
     }
-    const { run, error, left } = first
     if (error !== undefined && (await service.passes(run.id)))
       await this.#ruleOutDelay(plan, first, last)
     const finished = error?.replaceAll(run.id, '') === this.#withoutWork ? 'missing' : 'wrong'
@@ -244,18 +236,24 @@ class Search {
     log('its result has come by now; repeating it with more time')
     if (last.left.length > 0) await service.restart()
     const ms = 2 * Math.max(timeoutMs, lateResultMs)
-    const patient = await service.attempt(plan, { workMs: ms, resultMs: ms })
-    checkRestart(patient.left, first)
+    const patient = await service.attempt(plan, ms, ms)
+    await this.#checkRestart(patient.left, plan, first)
     if (patient.error !== undefined || !patient.run.isComplete) return
     const isOwn = first.left.length === 0 && lateResultMs !== timeoutMs
     const option = isOwn ? 'lateResultMs or --late-result-ms' : 'timeoutMs or --timeout-ms'
-    const why = `after ${nameOf(plan)}, the right result came late; raise ${option}`
-    throw new InconclusiveError(`${why}\n${runText(first)}`)
+    const advice = isTimeout(first.error) ? raiseStartLimit : `Raise ${option}`
+    throw late(plan, `the right result came late. ${advice}`, first)
+  }
+
+  /** A start is slow if it ends after all. Otherwise it counts as one that hangs. */
+  async #checkRestart(left: readonly string[], plan: Plan, result: Result): Promise<void> {
+    if (left.some(each => each.endsWith(notRestarted)) && (await this.#service.comesUp()))
+      throw late(plan, `the service ${notRestarted} in time. ${raiseStartLimit}`, result)
   }
 
   /** A `check` that waits for the result also times out without work, so that is a failure. */
   #checkTimeout(result: Result): void {
-    if (!this.#service.isTimeout(result.error) || result.error === this.#withoutWork) return
+    if (!isTimeout(result.error) || result.error === this.#withoutWork) return
     throw new InconclusiveError(`${result.error}. ${raiseStartLimit}\n${runText(result)}`)
   }
 
@@ -273,27 +271,23 @@ class Search {
     }
   }
 
-  #connectionLines(): string {
-    return connectionGaps(this.#sightings())
-      .map(({ text }) => `\nwarning: ${text}`)
-      .join('')
+  /** A connection without a relay may be the cause. */
+  #failure(what: string): ConfigError {
+    const gaps = connectionGaps(this.#sightings()).map(({ text }) => `warning: ${text}`)
+    return new ConfigError([what, ...gaps].join('\n'))
   }
 
   /** `excluded` names the faults that the options omit. */
   #gaps(excluded: readonly string[]): Gap[] {
     const seen = this.#sightings()
-    const targetsOf = (names: readonly string[]): Set<string> =>
-      new Set(names.flatMap(name => parsePlan(name).map(({ point }) => point.split(' ')[0] ?? '')))
+    const targetsOf = (names: readonly string[]): string[] =>
+      names.flatMap(parsePlan).map(({ point }) => point.split(' ')[0] ?? '')
     const [faulted, omitted] = [targetsOf(this.#covered), targetsOf(excluded)]
     for (const { variable } of seen.dependencies) {
-      if (omitted.has(variable) && !faulted.has(variable))
+      if (omitted.includes(variable) && !faulted.includes(variable))
         this.#warnings.push(`${variable} got no fault, because of only or skip`)
     }
-    const gaps = [
-      ...connectionGaps(seen),
-      ...dependencyGaps(seen, new Set([...faulted, ...omitted])),
-      ...unreadGaps(this.#usual.map(({ key }) => key)),
-    ]
+    const gaps = [...connectionGaps(seen), ...dependencyGaps(seen, [...faulted, ...omitted])]
     // A gap that the user has accepted does not explain where the result has gone.
     const isExplained = gaps.some(({ subject }) => !this.#service.settings.skip?.includes(subject))
     const isBlind = !isExplained && this.#usual.every(each => each.isAcknowledgement)

@@ -5,9 +5,9 @@ import { ConfigError, untilAborted, waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { TestCluster } from '../test-cluster/test-cluster.ts'
 import { Connections } from './connections.ts'
-import type { Holdings } from './holdings.ts'
+import type { Stage } from './holdings.ts'
 import { Instance } from './instance.ts'
-import type { Plan } from './plan.ts'
+import { isNumbered, type Plan } from './plan.ts'
 import { pollsIn, timerPauseMs, toDependencies } from './polls.ts'
 import { outputSection, type Result } from './report.ts'
 import { now, pollMs, Run } from './run.ts'
@@ -32,17 +32,11 @@ const sampleMs = { busy: 1, idle: 50, busyFor: 100 }
 const stallMs = 250
 
 export const raiseStartLimit = 'If it needs longer, raise startTimeoutMs or --start-timeout-ms'
-export const slowRestart = 'the service did not start again'
+export const notRestarted = 'did not start again'
+/** How much longer a restart is watched once it is overdue. */
+const overdue = { limits: 3, leastMs: 60_000 }
 
-type Stage = Holdings['stages'] extends Set<infer Name> ? Name : never
-
-/** How long the service may do nothing before a run fails, in ms. */
-export interface Patience {
-  /** With work left. */
-  readonly workMs: number
-  /** With none left, while `check` fails. */
-  readonly resultMs: number
-}
+export const isTimeout = (error = ''): boolean => /^\w+ failed: it did not end within/.test(error)
 
 export class Service implements AsyncDisposable {
   readonly settings: Settings
@@ -51,6 +45,7 @@ export class Service implements AsyncDisposable {
   readonly signal: AbortSignal
   readonly instances: readonly Instance[]
   readonly polling = new Set<string>()
+  readonly busyPoints = new Set<string>()
   readonly checkPoints = new Set<string>()
   /** Work that even the idle service leaves unfinished, so that runs cannot wait for it. */
   readonly ignored = new Set<string>()
@@ -97,12 +92,15 @@ export class Service implements AsyncDisposable {
     }
     const idle = this.run.sent
     for (const { key } of idle) this.startKeys.add(key)
+    for (const [point, { length }] of Map.groupBy(toDependencies(idle), each => each.point))
+      if (length > 1) this.busyPoints.add(point)
     this.#learnPolls(pollsIn(idle))
     this.suspects = toDependencies(idle).map(({ key }) => key)
   }
 
   /** Watches the idle service until each suspect has come twice, or has stayed away. */
   async confirmPolls(suspects: readonly string[]): Promise<void> {
+    const withId = this.run.sent.filter(({ hasId }) => hasId).map(({ key }) => key)
     const { sent } = this.#nextRun([])
     const startMs = now()
     const isOpen = (key: string): boolean => {
@@ -112,17 +110,17 @@ export class Service implements AsyncDisposable {
     while (suspects.some(isOpen)) await nodeClock.sleep(pollMs, this.signal)
     // A poll may have several requests.
     await nodeClock.sleep(timerPauseMs, this.signal)
-    this.#learnPolls(pollsIn(sent))
+    // Over TLS, nothing tells the work from a poll.
+    this.#learnPolls(pollsIn(sent.filter(({ key }) => !isNumbered(key) || withId.includes(key))))
   }
 
   /** Called after the runs without faults. */
   endLearning(): void {
     this.#isLearning = false
     if (!this.run.hasGotWork) return
-    const reached = (stage: Stage): boolean =>
-      this.instances.every(each => each.holdings.stages.has(stage))
-    const stages: Stage[] = ['joined', 'claiming']
-    this.#lateStages = stages.filter(each => reached(each) && !this.#stages.includes(each))
+    this.#lateStages = (['joined', 'claiming'] as const)
+      .filter(stage => this.instances.every(each => each.holdings.stages.has(stage)))
+      .filter(stage => !this.#stages.includes(stage))
   }
 
   /** Whether `check` passes by now for the id of an earlier run. */
@@ -134,8 +132,10 @@ export class Service implements AsyncDisposable {
     return this.instances.some(each => each.name === name && !this.#isUp(each))
   }
 
-  isTimeout(error: string | undefined): boolean {
-    return ['act', 'check'].some(name => error === `${name} failed: ${this.#late()}`)
+  async comesUp(): Promise<boolean> {
+    const endMs = now() + Math.max(overdue.leastMs, overdue.limits * this.#restartLimitMs)
+    while (!this.#areUp && now() < endMs) await this.#pause(pollMs)
+    return this.#areUp
   }
 
   /** Resolves with how `check` fails for an id without work, with that id removed. */
@@ -146,17 +146,20 @@ export class Service implements AsyncDisposable {
     return error?.replaceAll(run.id, '')
   }
 
-  /** Gives the service new work under the faults of `plan`. */
-  async attempt(plan: Plan, { workMs, resultMs }: Patience): Promise<Result> {
+  /**
+   * Gives the service new work under the faults of `plan`. The run fails if the service is silent
+   * for `workMs` with work left, or for `resultMs` with none left while `check` fails.
+   */
+  async attempt(plan: Plan, workMs: number, resultMs: number): Promise<Result> {
     const run = this.#nextRun(plan)
-    for (let [acts, isDown] = [1, false]; ; acts++) {
+    for (let acts = 1, down: string[] = []; ; acts++) {
       const error = await this.#call('act')
       run.activeMs = now()
       if (error === undefined) break
       if (run.injected === 0 || acts === maxActs)
-        return { run, error, left: [isDown ? slowRestart : 'act does not succeed'] }
+        return { run, error, left: [...down, 'act does not succeed'] }
       run.note(`${error.split('\n', 1)[0]}; it is called again`)
-      isDown = (await this.#settle()).includes(slowRestart)
+      down = (await this.#settle()).filter(each => each.endsWith(notRestarted))
     }
     for (; ; await this.#pause(recheckMs)) {
       const left = await this.#settle(workMs)
@@ -177,8 +180,7 @@ export class Service implements AsyncDisposable {
     const run = this.#nextRun([])
     await Promise.all(this.instances.map(each => each.kill()))
     const left = await this.#settle()
-    const isUp = run.exits.length === 0 && this.instances.every(each => this.#isUp(each))
-    if (run.hasGotWork || !isUp) return left
+    if (run.hasGotWork || run.exits.length > 0 || !this.#areUp) return left
     // A consumer that starts at the end never commits the records before it.
     for (const each of left) this.ignored.add(each)
     return []
@@ -191,12 +193,9 @@ export class Service implements AsyncDisposable {
       result => (name === 'check' && result === false ? 'it returned false' : undefined),
       error => `${error?.message || error}`,
     )
-    const text = await waitAtMost(
-      untilAborted(calling, this.signal),
-      nodeClock,
-      startTimeoutMs,
-      () => this.#late(),
-    )
+    const late = (): string => `it did not end within ${startTimeoutMs} ms`
+    const ending = untilAborted(calling, this.signal)
+    const text = await waitAtMost(ending, nodeClock, startTimeoutMs, late)
     if (text === undefined) return undefined
     return `${name} failed: ${redact(text).trim().slice(0, maxErrorLength)}`
   }
@@ -209,10 +208,6 @@ export class Service implements AsyncDisposable {
     this.#closed.abort()
     await Promise.all(this.instances.map(each => each[Symbol.asyncDispose]()))
     await this.#watching
-  }
-
-  #late(): string {
-    return `it did not end within ${this.settings.startTimeoutMs} ms`
   }
 
   #learnPolls(polls: ReadonlyMap<string, number>): void {
@@ -231,8 +226,7 @@ export class Service implements AsyncDisposable {
       const stages = [...(first?.holdings.stages ?? [])].filter(each => each !== 'connected')
       const reached = stages.length + Number(first?.hasPrintedReady)
       if (reached > steps && this.#isLearning) [steps, this.startMs] = [reached, now() - startedMs]
-      const isUp = this.run.injecting === 0 && this.instances.every(each => this.#isUp(each))
-      const isBusy = isUp && this.run.idleMs < sampleMs.busyFor
+      const isBusy = this.run.injecting === 0 && this.#areUp && this.run.idleMs < sampleMs.busyFor
       await nodeClock.sleep(isBusy ? sampleMs.busy : sampleMs.idle)
     }
   }
@@ -249,6 +243,15 @@ export class Service implements AsyncDisposable {
     this.#lastId += 1
     this.run = new Run(`${this.#lastId}`, plan, this)
     return this.run
+  }
+
+  get #restartLimitMs(): number {
+    const { startTimeoutMs, given } = this.settings
+    return given.startTimeoutMs ?? Math.max(startTimeoutMs, 3 * this.startMs)
+  }
+
+  get #areUp(): boolean {
+    return this.instances.every(each => this.#isUp(each))
   }
 
   #isUp({ holdings, hasPrintedReady }: Instance): boolean {
@@ -288,19 +291,18 @@ export class Service implements AsyncDisposable {
   /** The service may join a group only on demand, which a right result shows. */
   async #startsOnDemand(): Promise<boolean> {
     const hadLateStages = this.#lateStages.splice(0).length > 0
-    const isUp = this.instances.every(each => this.#isUp(each))
-    return hadLateStages && isUp && (await this.passes(this.run.id))
+    return hadLateStages && this.#areUp && (await this.passes(this.run.id))
   }
 
   /** Waits until the service is idle, or its time is up. Resolves with what is left. */
   async #settle(workMs: number = this.settings.timeoutMs): Promise<string[]> {
-    const { run, settings } = this
-    const limitMs = Math.max(settings.startTimeoutMs, settings.hasStartLimit ? 0 : 3 * this.startMs)
+    const { run } = this
     for (let upMs = now(); ; await this.#pause(pollMs)) {
       if (run.exits.length >= maxExits) return ['the service keeps exiting']
       const down = this.instances.find(each => !this.#isUp(each))
       if (down === undefined) upMs = now()
-      else if (now() - upMs > limitMs && !(await this.#startsOnDemand())) return [slowRestart]
+      else if (now() - upMs > this.#restartLimitMs && !(await this.#startsOnDemand()))
+        return [`${down.name} ${notRestarted}`]
       if (down !== undefined || run.injecting > 0) run.activeMs = now()
       if (run.idleMs < Math.max(this.quietMs, run.injected > 0 ? retryMs : 0)) continue
       const { activeMs } = run

@@ -20,17 +20,14 @@ export interface Settings extends Omit<FindBugsOptions, 'dependencies' | 'only' 
   readonly timeoutMs: number
   readonly lateResultMs: number
   readonly startTimeoutMs: number
-  /** Without a limit from the user, a restart may take a multiple of the first start. */
-  readonly hasStartLimit: boolean
-  /** Without one, a service that polls also gets the time of some polls. */
-  readonly hasLateResultLimit: boolean
+  /** Only the limits that the user has not given adapt to the service. */
+  readonly given: FindBugsOptions
   readonly log: (line: string) => void
   readonly redact: (text: string) => string
 }
 
-export const clusterOptions = 'topics config schemaRegistry zones brokersPerZone logLevel'.split(
-  ' ',
-)
+export const clusterOptions = `topics config schemaRegistry zones brokersPerZone
+  logLevel`.split(/\s+/)
 const ownOptions = `command act check dependencies allowHosts env cwd instances ready only skip
   pairsForMs timeoutMs startTimeoutMs log signal relayPorts lateResultMs failOnGaps`.split(/\s+/)
 
@@ -39,9 +36,9 @@ export function settingsOf(options: FindBugsOptions): Settings {
   checkOptionNames('findBugs', options, [...ownOptions, ...clusterOptions])
   const { command, act, check, cwd = '.', ready = '', allowHosts = [], skip = [] } = options
   const { instances = 1, pairsForMs = 30_000, timeoutMs = 15_000 } = options
-  const { startTimeoutMs = 60_000, dependencies = {}, env = {} } = options
+  const { lateResultMs = timeoutMs } = options
+  const { startTimeoutMs = 60_000, dependencies = {}, env = {}, failOnGaps = false } = options
   const { log = (line: string) => void process.stderr.write(`${line}\n`) } = options
-  const { lateResultMs = timeoutMs, failOnGaps = false } = options
   const words = [command].flat()
   if (!isTexts(words) || !words[0]?.trim()) reject('command', "such as 'node service.js'", command)
   for (const [name, value] of Object.entries({ act, check, log }))
@@ -69,8 +66,7 @@ export function settingsOf(options: FindBugsOptions): Settings {
   return {
     ...options,
     ...{ only, instances, pairsForMs, timeoutMs, lateResultMs, startTimeoutMs, log },
-    hasStartLimit: options.startTimeoutMs !== undefined,
-    hasLateResultLimit: options.lateResultMs !== undefined,
+    given: options,
     dependencies: found,
     relayPorts: relayPortsOf(options, found),
     redact: redactor({ ...process.env, ...env, ...dependencies }),

@@ -113,10 +113,13 @@ export interface FoundBug {
 export class InconclusiveError extends ConfigError {
   /** What the search has covered, if it came to its end. */
   readonly report: FindBugsReport | undefined
+  /** The fault after which something came late, as `only` takes it. */
+  readonly fault: string | undefined
 
-  constructor(why: string, report?: FindBugsReport) {
+  constructor(why: string, known: { report?: FindBugsReport; fault?: string } = {}) {
     super(`inconclusive: ${why}`)
-    this.report = report
+    this.report = known.report
+    this.fault = known.fault
   }
 }
 

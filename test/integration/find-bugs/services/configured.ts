@@ -4,16 +4,17 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 
-const { BROKER, KAFKA_BROKER, STORE_HOST, STORE_PORT, STARTED_FILE, POLL_MS, LATE_MS } = process.env
+const { BROKER, KAFKA_BROKER, STORE_HOST, STORE_PORT, POLL_MS, LATE_MS } = process.env
+const { STARTED_FILE, RESTART_MS = 600_000 } = process.env
 const store = `http://${STORE_HOST}:${STORE_PORT}`
 
-if (STARTED_FILE && existsSync(STARTED_FILE)) await setTimeout(600_000)
+if (STARTED_FILE && existsSync(STARTED_FILE)) await setTimeout(Number(RESTART_MS))
 if (STARTED_FILE) writeFileSync(STARTED_FILE, '')
 
-/** It gives up after an error, unless LATE_MS is set. */
-async function save(id: string): Promise<void> {
-  const { ok } = await fetch(`${store}/orders/${id}`, { method: 'PUT' })
-  if (!ok && LATE_MS) void setTimeout(Number(LATE_MS), id).then(save)
+/** It gives up after an error, unless LATE_MS is set. No fault of a later run may hit the retry. */
+async function save(id: string, path = 'orders'): Promise<void> {
+  const { ok } = await fetch(`${store}/${path}/${id}`, { method: 'PUT' })
+  if (!ok && LATE_MS) void setTimeout(Number(LATE_MS)).then(() => save(id, 'retries'))
 }
 
 const kafka = new Kafka({ brokers: [`${BROKER ?? KAFKA_BROKER}`], logLevel: logLevel.ERROR })
