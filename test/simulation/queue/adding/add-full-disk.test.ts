@@ -3,6 +3,8 @@
 import type { Simulation } from '@klamm/cluster/simulation'
 import { expect, test, vi } from 'vitest'
 import { Partition } from '../../../../packages/broker/src/partition/partition.ts'
+import { maxPendingLength } from '../../../../packages/client/src/queue/common/limits.ts'
+import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
 import { expectCounts, jobs, listAll, onStore } from '../world.ts'
 
 function fillDisk() {
@@ -80,5 +82,31 @@ test(
     expect(await soon(world, adds)).toBe('waits')
     full.mockRestore()
     await adds
+  }),
+)
+
+test(
+  'the changes that wait behind an add have a limit, which is above that of adds',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<string>('q')
+    const { aside } = queue[storeFor]('').operations
+    using full = fillDisk()
+    const added = queue.add('job', '', { jobId: 'job' })
+    await world.until(() => aside.pendingLength > 0)
+    // Stands for earlier changes, and leaves room for one more.
+    const used = 3 * maxPendingLength - 10_000
+    aside.pendingLength += used
+    const refusal = { code: 'ERR_BUFFER_FULL', retriable: true }
+    await expect(soon(world, queue.add('other', ''))).rejects.toMatchObject(refusal)
+    const data = 'x'.repeat(10_000)
+    const updated = queue.update('job', { data })
+    expect(await soon(world, updated)).toBe('waits')
+    const refused = queue.update('job', { data: 'refused' })
+    await expect(soon(world, refused)).rejects.toMatchObject(refusal)
+    full.mockRestore()
+    await Promise.all([added, updated])
+    expect(aside.pendingLength).toBe(used)
+    expect((await queue.getJob('job'))?.data).toBe(data)
+    await queue.update('job', { data: 'accepted' })
   }),
 )
