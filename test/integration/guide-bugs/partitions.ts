@@ -1,20 +1,27 @@
 // Turns the sections of docs/streams/partitions.md into services, and says what each must achieve.
 
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
-import type { TestCluster } from 'klamm/testing'
-import type pg from 'pg'
 import { readFile } from '../../../scripts/repository.ts'
+import {
+  blockAfter,
+  type Changes,
+  changed,
+  type Program,
+  type Programs,
+  type Run,
+  using,
+} from './program.ts'
 
-const page = readFile('docs/streams/partitions.md')
-export const topics = ['guide-views', 'guide-clicks']
+const path = 'docs/streams/partitions.md'
+const page = readFile(path)
+const topics = ['guide-views', 'guide-clicks']
 const [partitions, messagesEach] = [[0, 1], 2]
 
-interface Program {
+interface Section {
   readonly heading: string
   /** Changes to its text. They store what it only prints, and make it save after few messages. */
-  readonly changes?: Readonly<Record<string, string>>
-  check(id: string, cluster: TestCluster, db: pg.Pool): Promise<void>
+  readonly changes?: Changes
+  readonly check: Program['check']
 }
 
 const namesOf = (id: string) =>
@@ -25,7 +32,7 @@ const namesOf = (id: string) =>
     })),
   )
 
-export async function act(id: string, cluster: TestCluster, names: string[]): Promise<void> {
+async function act({ id, cluster }: Run, names: string[]): Promise<void> {
   await using producer = cluster.client().producer()
   const messages = namesOf(id).map(({ partition, name }) => ({ partition, key: name, value: name }))
   for (const topic of names) await producer.send({ topic, messages })
@@ -34,7 +41,7 @@ export async function act(id: string, cluster: TestCluster, names: string[]): Pr
 /** Every message of the topic counts once. */
 const isCounted =
   (group: string): Program['check'] =>
-  async (id, cluster, db) => {
+  async ({ id, cluster, db }) => {
     await using admin = cluster.client().admin()
     const ends = (await admin.fetchTopicOffsets('guide-views')).map(({ high }) => high)
     const query = 'SELECT total FROM counts WHERE id LIKE $1 ORDER BY id'
@@ -45,7 +52,7 @@ const isCounted =
 
 const isStored =
   (column: string, table: string): Program['check'] =>
-  async (id, _, db) => {
+  async ({ id, db }) => {
     const query = `SELECT ${column} AS text FROM ${table} WHERE ${column} LIKE $1`
     const text = (await db.query(query, [`%${id}.%`])).rows.map(row => row.text).join()
     assert.deepEqual(
@@ -57,7 +64,7 @@ const isStored =
 const recording = { 'console.log(': 'await record(' }
 const hasResults = isStored('text', 'results')
 
-export const programs: Readonly<Record<string, Program>> = {
+const sections: Readonly<Record<string, Section>> = {
   offsets: { heading: 'Offsets in your database', check: isCounted('exact') },
   batches: {
     heading: 'A batching sink',
@@ -80,27 +87,24 @@ export const programs: Readonly<Record<string, Program>> = {
   keys: { heading: 'Concurrency by key', changes: recording, check: hasResults },
 }
 
-export const partitionCount = partitions.length
-
-export const tables = [
-  ...(page.match(/CREATE TABLE [^']+/g) ?? []),
-  'CREATE TABLE results (text text)',
-].join(';')
-
-function blockOf(heading: string): string {
-  const section = page.split(`\n## ${heading}\n`)[1] ?? assert.fail(`no section "${heading}"`)
-  return /```ts \w+\n(.*?)```/s.exec(section)![1]!
-}
-
-export function sourceOf({ heading, changes = {} }: Program): string {
+function sourceOf({ heading, changes = {} }: Section): string {
+  const blockOf = (heading: string) => blockAfter(path, `\n## ${heading}\n`)
   const first = blockOf('Offsets in your database').replace('await using db = new PGlite()', '')
   const [helpers = '', offsets = ''] = first.split(/(?=const exact = )/)
-  let code = heading === 'Offsets in your database' ? offsets : blockOf(heading)
-  for (const [from, to] of Object.entries(changes)) {
-    assert.ok(code.includes(from), `"${heading}" no longer has ${from}`)
-    code = code.replace(from, to)
-  }
-  const service = JSON.stringify(join(import.meta.dirname, 'service.ts'))
+  const code = heading === 'Offsets in your database' ? offsets : blockOf(heading)
   const views = /^const views = .*$/m.exec(page)![0]
-  return [`import { db, kafka, record, runToEnd } from ${service}`, views, helpers, code].join('\n')
+  return using('db, kafka, record, runToEnd', views, helpers, changed(code, changes))
 }
+
+export const partitionPrograms: Programs = Object.fromEntries(
+  Object.entries(sections).map(([name, section]): [string, Program] => [
+    name,
+    {
+      files: { 'main.ts': sourceOf(section) },
+      topics: Object.fromEntries(topics.map(each => [each, { numPartitions: partitions.length }])),
+      tables: page.match(/CREATE TABLE [^']+/g)!.join(';'),
+      act: run => act(run, topics.slice(0, name === 'join' ? 2 : 1)),
+      check: section.check,
+    },
+  ]),
+)

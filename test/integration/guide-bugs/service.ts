@@ -1,10 +1,13 @@
-// What a program of the guide gets in place of the page's first lines: PostgreSQL with the methods
-// of PGlite, and a consumer that runs until SIGTERM.
+// What a program gets in place of its page's first and last lines: PostgreSQL with the methods of
+// PGlite, a client, and ways to run until SIGTERM.
 
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { text } from 'node:stream/consumers'
 import { type Consumer, Kafka, type RunOptions } from 'klamm'
 import pg from 'pg'
 
-const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL })
+const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL, allowExitOnIdle: true })
 // A connection that closes also fails its query.
 pool.on('error', () => {}).on('connect', client => client.on('error', () => {}))
 
@@ -35,4 +38,27 @@ export async function runToEnd(consumer: Consumer, options: RunOptions<Buffer, B
   process.once('SIGTERM', () => void consumer.close().catch(() => {}))
   await consumer.run(options)
   await pool.end()
+}
+
+/** Closes queues, topics and clients in turn. */
+export function closeOnSigterm(...all: { close(): Promise<unknown> }[]): void {
+  process.once('SIGTERM', async () => {
+    for (const each of all) await each.close()
+  })
+}
+
+/** Calls `handle` with the body of each request, until SIGTERM. */
+export async function serve(handle: (body: string) => Promise<void>): Promise<void> {
+  await using server = createServer(async (request, response) => {
+    const status = await text(request)
+      .then(handle)
+      .then(
+        () => 200,
+        () => 500,
+      )
+    response.writeHead(status, { connection: 'close' }).end()
+  })
+  await once(server.listen(Number(process.env.PORT), '127.0.0.1'), 'listening')
+  console.log('listening')
+  await once(process, 'SIGTERM')
 }
