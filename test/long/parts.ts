@@ -178,7 +178,7 @@ function deploys(full: boolean): Part {
 function recipes(full: boolean): Part[] {
   const further = [
     ...['node-http', 'express', 'fastify', 'nestjs', 'nextjs-start'],
-    ...['sveltekit', 'sveltekit-bundled', 'worker', 'compose', 'without-workers'],
+    ...['sveltekit', 'sveltekit-bundled', 'worker', 'compose', 'without-workers', 'socket-io'],
   ]
   return ['nextjs', ...(full ? further : [])].map(name => ({
     name: `recipe-${name}`,

@@ -8,7 +8,12 @@ import { freePorts } from '../../integration/free-ports.ts'
 import { maxInstances, Platform } from './platform.ts'
 import { deployReadme, readmeVariants } from './readme/deploy.ts'
 import { builders, buildPlain } from './recipe/builds.ts'
-import { deployLimited, deployRecipe, deployWithoutWorkers } from './recipe/deploy.ts'
+import {
+  deployLimited,
+  deployRecipe,
+  deployWithoutWorkers,
+  stopWithVisitor,
+} from './recipe/deploy.ts'
 import { scenarios } from './scenarios.ts'
 
 /** Each runs in an empty directory, and resolves with a summary. */
@@ -20,6 +25,7 @@ for (const [name, variant] of Object.entries(readmeVariants))
 for (const [name, builder] of Object.entries(builders))
   runs.set(name, directory => deployRecipe(builder, directory))
 runs.set('without-workers', deployWithoutWorkers)
+runs.set('socket-io', stopWithVisitor)
 runs.set('compose', async directory => {
   const { cwd } = await buildPlain(join(directory, 'project'))
   const program = join(import.meta.dirname, 'recipe/compose-main.ts')

@@ -125,6 +125,18 @@ class Routes {
 export class AppModule {}`,
 }
 
+export const gatewayFiles: Files = {
+  'events.gateway.ts': `import { WebSocketGateway, WebSocketServer } from '@nestjs/websockets'
+import type { Server } from 'socket.io'
+
+@WebSocketGateway()
+export class EventsGateway {
+  @WebSocketServer() server?: Server
+}`,
+  'app.module.ts': `import { EventsGateway } from './events.gateway.js'
+${nestFiles['app.module.ts']?.replace('providers: [', 'providers: [EventsGateway, ')}`,
+}
+
 export const nextFiles: Files = {
   'workers.js': shop,
   'app/add/route.js': `import { add } from '../../workers.js'

@@ -7,13 +7,14 @@ import { builtPackages, pnpmCommand } from '../../../integration/package/install
 import { Program } from '../../../runtimes/program.ts'
 import {
   fastifyFiles,
+  gatewayFiles,
   nestFiles,
   nextFiles,
   plainFiles,
   sharedPackage,
   svelteFiles,
 } from './application.ts'
-import { type Files, filesIn, frameworksPage, guide, variablesIn } from './manual.ts'
+import { blockIn, type Files, filesIn, frameworksPage, guide, variablesIn } from './manual.ts'
 
 export interface Build {
   readonly cwd: string
@@ -57,9 +58,28 @@ export async function buildPlain(cwd: string): Promise<Build> {
   return { cwd, args: ['main.js'] }
 }
 
-async function buildNest(cwd: string): Promise<Build> {
-  const files = { ...nestFiles, ...filesIn(frameworksPage, 'NestJS') }
+/** With a Socket.IO gateway, and the page's call of `closeOnSignal` for that. */
+export async function buildNestGateway(cwd: string): Promise<Build> {
+  const call = blockIn(frameworksPage, 'NestJS', 'broker.closeOnSignal(')
+  const main = filesIn(frameworksPage, 'NestJS')['main.ts']?.replace(
+    /^broker.closeOnSignal.*/m,
+    call,
+  )
+  const files = {
+    ...gatewayFiles,
+    'main.ts': `import { EventsGateway } from './events.gateway.js'\n${main}`,
+  }
+  return await buildNest(cwd, files, {
+    '@nestjs/platform-socket.io': '12.6.3',
+    '@nestjs/websockets': '12.6.3',
+    'socket.io': '4.8.4',
+  })
+}
+
+async function buildNest(cwd: string, further: Files = {}, packages: object = {}): Promise<Build> {
+  const files = { ...nestFiles, ...filesIn(frameworksPage, 'NestJS'), ...further }
   await install(cwd, files, {
+    ...packages,
     '@nestjs/common': '12.6.3',
     '@nestjs/core': '12.6.3',
     '@nestjs/platform-express': '12.6.3',

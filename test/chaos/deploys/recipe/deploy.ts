@@ -3,12 +3,15 @@
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import { rmSync } from 'node:fs'
+import { get } from 'node:http'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../integration/free-ports.ts'
 import { report } from '../platform.ts'
-import { type Build, type Builder, buildPlain } from './builds.ts'
+import { type Build, type Builder, buildNestGateway, buildPlain } from './builds.ts'
 import { Instance } from './instance.ts'
 import { Load } from './load.ts'
 import { furtherVariable, guide, variablesIn } from './manual.ts'
@@ -54,6 +57,25 @@ export async function deployWithoutWorkers(directory: string): Promise<string> {
   await service.startBroken(machines.green[0], later)
   await Promise.all(good.map(each => service.passes(each, 'readyz')))
   return await service.check()
+}
+
+/** An idle Socket.IO visitor's long poll is answered at the signal, and the instance exits with 0. */
+export async function stopWithVisitor(directory: string): Promise<string> {
+  const build = await buildNestGateway(join(directory, 'project'))
+  await using service = new Service(build, directory, await freePorts(3 * machines.count))
+  const [instance] = await Promise.all(machines.blue.map(machine => service.start(machine, {})))
+  const path = '/socket.io/?EIO=4&transport=polling'
+  const { sid } = JSON.parse((await text(await instance!.get(path))).slice(1))
+  const session = `${instance!.url}${path}&sid=${sid}`
+  await (await fetch(session, { method: 'POST', body: '40' })).text()
+  assert.match(await (await fetch(session)).text(), /^40/, 'the visitor has not connected')
+  // Node sends the 100 as it passes the request on, so the poll is open at the signal.
+  const poll = get(session, { agent: false, headers: { expect: '100-continue' } })
+  await once(poll, 'continue')
+  const answer = once(poll, 'response').then(([response]) => response.resume().statusCode, String)
+  await service.retire(instance!)
+  assert.equal(await answer, 200)
+  return 'the poll was answered, and the exit code was 0'
 }
 
 /** Two rolling deploys with a CPU limit: with kept disks, and then with new ones. */

@@ -23,6 +23,13 @@ export function filesIn(page: string, heading: string): Files {
   return Object.fromEntries(blocks.map(([, path, text]) => [path, text]))
 }
 
+/** The block of code that begins with `start`. */
+export function blockIn(page: string, heading: string, start: string): string {
+  const blocks = sectionOf(page, heading).matchAll(/```[jt]s\n(.*?)```/gs)
+  const found = blocks.find(([, text]) => text?.startsWith(start))
+  return present(found?.[1], `a block that begins with ${start} in ${page}`)
+}
+
 export function variablesIn(page: string, heading: string): NodeJS.Dict<string> {
   return parseEnv(/```sh\n(.*?)```/s.exec(sectionOf(page, heading))?.[1] ?? '')
 }
