@@ -4,7 +4,10 @@
 import { json, type Kafka } from 'klamm'
 import { Order, topic } from './orders.ts'
 
-/** Cents per hour; the key is in ms since the epoch. */
+/**
+ * Cents per hour; the key is in ms since the epoch. After a crash an order may be redelivered, so a
+ * database must store such sums together with their offsets, as in docs/streams/partitions.md.
+ */
 export const revenue = new Map<number, number>()
 
 const hourMs = 3_600_000

@@ -6,13 +6,17 @@ import { defineQueue, typed } from 'klamm/queue'
 
 /** Stands in for the airline, the bank and the hotel. With a key, each call is safe to repeat. */
 const bookings = new Set<string>()
+/** A frozen worker's call can arrive after its undo, so a released key stays closed. */
+const released = new Set<string>()
 
 function book(key: string): void {
+  if (released.has(key)) throw new UnrecoverableError(`${key} was already released`)
   bookings.add(key)
   console.log(`booked ${key}`)
 }
 
 function release(key: string): void {
+  released.add(key)
   if (bookings.delete(key)) console.log(`released ${key}`)
 }
 
@@ -27,8 +31,11 @@ const hotels = defineQueue('hotels', {
   jobs: { hotel: { signals: { confirmed: typed<true>() } } },
 })
 
+/** A call that throws may have booked, as when its response is lost, so it is undone too. */
+const undoOf = (key: string) => ({ undo: () => release(key), undoOnError: true })
+
 await hotels.worker(async ({ id }, { step }) => {
-  await step.run('room', () => book(`${id}/room`), { undo: () => release(`${id}/room`) })
+  await step.run('room', () => book(`${id}/room`), undoOf(`${id}/room`))
   const isConfirmed = await step.waitForEvent('confirmed', { timeout: 86_400_000 })
   if (!isConfirmed) throw new UnrecoverableError('the hotel did not confirm')
 })
@@ -38,8 +45,8 @@ await trips.worker(async ({ id, data }, { step }) => {
     if (data.card === 'expired') throw new UnrecoverableError('the card was declined')
     book(`${id}/payment`)
   }
-  await step.run('flight', () => book(`${id}/flight`), { undo: () => release(`${id}/flight`) })
-  await step.run('payment', pay, { undo: () => release(`${id}/payment`) })
+  await step.run('flight', () => book(`${id}/flight`), undoOf(`${id}/flight`))
+  await step.run('payment', pay, undoOf(`${id}/payment`))
   await step.invoke('hotel', hotels.jobs.hotel, undefined, { jobId: id })
 })
 
