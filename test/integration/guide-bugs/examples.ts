@@ -148,15 +148,24 @@ const search: Program = {
 }
 
 const sagaText = textOf('saga/main.ts')
+/** The example's `book` and `release`. */
+const bookingsInSql = `const upsert = 'INSERT INTO bookings VALUES ($1, true) ON CONFLICT (key) DO UPDATE SET key = $1'
+async function book(key) {
+  const { rows } = await db.query(upsert + ' RETURNING is_booked', [key])
+  if (!rows[0].is_booked) throw new UnrecoverableError(key + ' was already released')
+}
+async function release(key) {
+  await db.query('INSERT INTO bookings VALUES ($1, false) ON CONFLICT (key) DO UPDATE SET is_booked = false', [key])
+}`
 
 /** Books one trip, and expects that it ends in one of `states`: with all bookings, or with none. */
 function saga(card: string, states: string[], then: (run: Run) => Promise<unknown>): Program {
   return {
-    tables: 'CREATE TABLE bookings (key text PRIMARY KEY)',
+    tables: 'CREATE TABLE bookings (key text PRIMARY KEY, is_booked boolean)',
     files: {
       'queues.ts': [
         queueImports,
-        changed(part(sagaText, 'const shared', 'await hotels.worker'), {
+        changed(part(sagaText, 'const shared', '/** A call that throws'), {
           'client: cluster.client(), ': '',
         }),
         'export { hotels, trips }',
@@ -165,10 +174,9 @@ function saga(card: string, states: string[], then: (run: Run) => Promise<unknow
         'closeOnSigterm, db',
         queueImports,
         "import { hotels, trips } from './queues.ts'",
-        "const book = async key => void (await db.query('INSERT INTO bookings VALUES ($1) ON CONFLICT DO NOTHING', [key]))",
-        "const release = async key => void (await db.query('DELETE FROM bookings WHERE key = $1', [key]))",
+        bookingsInSql,
         'closeOnSigterm(trips, hotels)',
-        changed(part(sagaText, 'await hotels.worker', 'const cards'), {
+        changed(part(sagaText, 'const undoOf', 'const cards'), {
           '\n    book(': '\n    return book(',
         }),
       ),
@@ -179,7 +187,8 @@ function saga(card: string, states: string[], then: (run: Run) => Promise<unknow
     },
     async check(run) {
       const { state } = (await (await queueOf(run, 'trips')).getJob(run.id)) ?? {}
-      const query = "SELECT split_part(key, '/', 2) AS name FROM bookings WHERE key LIKE $1"
+      const query =
+        "SELECT split_part(key, '/', 2) AS name FROM bookings WHERE is_booked AND key LIKE $1"
       const names = (await run.db.query(query, [`${run.id}/%`])).rows.map(({ name }) => name)
       assert.ok(states.includes(state), `the trip is ${state}`)
       const expected = state === 'completed' ? ['flight', 'payment', 'room'] : []

@@ -59,7 +59,7 @@ export async function deployWithoutWorkers(directory: string): Promise<string> {
   return await service.check()
 }
 
-/** An idle Socket.IO visitor's long poll is answered at the signal, and the instance exits with 0. */
+/** An idle Socket.IO visitor's long poll is answered at the signal, and the exit code is 0. */
 export async function stopWithVisitor(directory: string): Promise<string> {
   const build = await buildNestGateway(join(directory, 'project'))
   await using service = new Service(build, directory, await freePorts(3 * machines.count))
