@@ -100,7 +100,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
       'test/integration/interop/rebalances/main.ts',
       'rebalance hooks beside a Java member',
     ],
-    'guide-bugs': ['test/integration/guide-bugs/main.ts', 'findBugs on the programs of the guide'],
+    'guide-bugs': ['test/integration/guide-bugs/main.ts', 'findBugs on the guides and examples'],
     'interop:diff': [
       'test/integration/interop/differential/main.ts',
       'the same scenarios on Apache Kafka and on Klamm',
