@@ -10,6 +10,7 @@ export const metrics = {
   'CPU % of a core': 'less',
   'MB under load': 'less',
   'GC %': 'less',
+  'GC CPU %': 'less',
   'V8 helpers %': 'less',
   'full GCs/GB': 'less',
   'p50 ms': 'less',

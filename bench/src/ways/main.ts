@@ -26,6 +26,7 @@ const { values } = parseArgs({
     loads: { type: 'string', default: loads.join() },
     batch: { type: 'string', default: '131072' },
     tls: { type: 'boolean', default: false },
+    perf: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '2' },
     'warm-up': { type: 'string', default: '24' },
     'kafka-warm-up': { type: 'string', default: '180' },
@@ -47,7 +48,12 @@ const chosenLoads = loads.filter(load => values.loads.split(',').includes(load))
 if (chosenLoads.length !== values.loads.split(',').length)
   fail(`--loads takes some of ${loads.join()}; got '${values.loads}'`)
 const rows = [...new Set(values.batch.split(','))].flatMap(text =>
-  rowsOf({ loads: chosenLoads, batchBytes: integerOf('batch', 1, text), hasTls: values.tls }),
+  rowsOf({
+    loads: chosenLoads,
+    batchBytes: integerOf('batch', 1, text),
+    hasTls: values.tls,
+    hasPerf: values.perf,
+  }),
 )
 const stepMs = (1_000 * integerOf('duration', 1)) / fixedSteps
 const timings = { kafka: timingOf('kafka-warm-up'), klamm: timingOf('warm-up') }

@@ -3,10 +3,11 @@
 import { javaConsumer, javaProducer, type Load } from '../against/loads.ts'
 import type { Measurement } from '../against/metrics.ts'
 import type { Row } from '../against/rows.ts'
-import { perByte, type Session } from '../against/session.ts'
+import { fixedSteps, perByte, type Session } from '../against/session.ts'
 import { growth } from '../against/steady-state.ts'
 import type { Shape } from '../against/systems/system.ts'
 import { collectionsOf } from './collections.ts'
+import { sample } from './sampled.ts'
 
 export const loads = ['produce', 'consume'] as const
 
@@ -18,28 +19,48 @@ export interface Settings {
   readonly loads: readonly (typeof loads)[number][]
   readonly batchBytes: number
   readonly hasTls: boolean
+  readonly hasPerf: boolean
 }
 
 /** These rows share a cluster. */
-export function rowsOf({ loads: chosen, batchBytes, hasTls }: Settings): Row[] {
+export function rowsOf({ loads: chosen, batchBytes, hasTls, hasPerf }: Settings): Row[] {
   const shape: Shape = { brokers: 3, durability: 'os', hasTls }
   const producer = javaProducer({ recordBytes, acks: 'all' }, batchBytes)
   const measures: Record<(typeof loads)[number], Row['measure']> = {
-    produce: session => measure(session, producer, session.timing.minWarmUpSteps),
+    produce: session => measure(session, producer, session.timing.minWarmUpSteps, hasPerf),
     async consume(session) {
       if (!chosen.includes('produce')) await session.store(producer, fillRecords)
-      return await measure(session, javaConsumer(recordBytes), session.timing.loadWarmUpSteps)
+      return await measure(
+        session,
+        javaConsumer(recordBytes),
+        session.timing.loadWarmUpSteps,
+        hasPerf,
+      )
     },
   }
   const suffix = `${batchBytes}${hasTls ? '-tls' : ''}`
   return chosen.map(load => ({ name: `${load}-${suffix}`, shape, measure: measures[load] }))
 }
 
-async function measure(session: Session, load: Load, warmUpSteps: number): Promise<Measurement> {
+async function measure(
+  session: Session,
+  load: Load,
+  warmUpSteps: number,
+  hasPerf: boolean,
+): Promise<Measurement> {
   const totals: ReturnType<typeof collectionsOf>[] = []
+  let collectingPercent: (() => Promise<number>) | undefined
   const start: Load['start'] = async (cluster, stack) => {
     const progress = await load.start(cluster, stack)
-    return () => progress().finally(() => totals.push(collectionsOf(cluster)))
+    let steps = 0
+    return async () => {
+      const state = await progress()
+      totals.push(collectionsOf(cluster))
+      // The session takes its first sample after it has seen a record.
+      if (state.records > 0 && ++steps === warmUpSteps + 2 && hasPerf && totals.at(-1))
+        collectingPercent = sample(cluster, fixedSteps * session.timing.stepMs)
+      return state
+    }
   }
   const samples = await session.fixed({ ...load, start }, warmUpSteps)
   const [first, last] = [totals.at(-samples.length), totals.at(-1)]
@@ -48,6 +69,7 @@ async function measure(session: Session, load: Load, warmUpSteps: number): Promi
   const gigabytes = (growth(samples, 'records') * recordBytes) / 1e9
   return {
     ...perByte(samples, load),
+    ...(collectingPercent && { 'GC CPU %': await collectingPercent() }),
     'GC %': percentOf(last.seconds - first.seconds),
     'V8 helpers %': percentOf(last.helperSeconds - first.helperSeconds),
     'full GCs/GB': (last.fullCount - first.fullCount) / gigabytes,

@@ -4,7 +4,15 @@ import type { MetricName, Result } from '../against/metrics.ts'
 import { markdownTable, medianOf, numberText, spreadOf, spreadText } from '../report.ts'
 
 const shown: readonly MetricName[] = [
-  ...(['CPU s/GB', 'MB/s', 'GC %', 'V8 helpers %', 'full GCs/GB', 'MB under load'] as const),
+  ...([
+    'CPU s/GB',
+    'MB/s',
+    'GC CPU %',
+    'GC %',
+    'V8 helpers %',
+    'full GCs/GB',
+    'MB under load',
+  ] as const),
 ]
 
 /** Each of `bases` has the names of systems, of which a round's cheapest is the reference. */
