@@ -22,7 +22,7 @@ const sources = new Map(
     'test/acl.test.ts': "import './klamm-command.ts'; klamm('acl add')",
     'test/cli-produce.test.ts': "import './klamm-command.ts'; produce()",
     'scripts/links.test.ts': "readFile('docs/links.txt')",
-    'test/page.test.ts': "readFile('docs/page.md')",
+    'test/page.test.ts': "readFile('docs/README.md')",
   }),
 )
 
@@ -37,7 +37,7 @@ test.each([
   ['test/whole.test.ts', ['test/whole.test.ts'], 0],
   ['test/deleted.test.ts', [], 0],
   ['docs/links.txt', ['scripts/links.test.ts'], 0],
-  ['docs/page.md', [links, 'test/page.test.ts'], 0],
+  ['docs/README.md', [links, 'test/page.test.ts'], 0],
   ['README.md', ['scripts/links.test.ts'], 0],
 ])('a change to %s runs its closest tests, and counts the others', (path, tests, distantCount) => {
   expect(testsFor([path], sources)).toMatchObject({ tests, distantCount })

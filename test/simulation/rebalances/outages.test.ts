@@ -265,13 +265,13 @@ describe.each(['consumer', 'pipeline'])('the signal of the run of a %s', kind =>
     await running
     const hasWarned = warn.mock.calls.some(([text]) => text.includes('pass abortHandlers'))
     return {
-      isQuick: clock.monotonicMs() - beganMs <= 10_000,
+      isQuick: clock.monotonicMs() - beganMs <= (kind === 'consumer' ? 1_000 : 10_000),
       hasWarned,
       done: await at.committed(),
     }
   }
 
-  test('aborts that of a handler with abortHandlers', () =>
+  test('acts as stop or close with abortHandlers', () =>
     scene(1, async at => {
       const result = await stopped(at, { abortHandlers: true })
       expect(result).toEqual({ isQuick: true, hasWarned: false, done: {} })
@@ -282,6 +282,19 @@ describe.each(['consumer', 'pipeline'])('the signal of the run of a %s', kind =>
       expect(await stopped(at, {})).toEqual({ isQuick: false, hasWarned: true, done: { 0: 1 } })
     }))
 })
+
+test.each([true, false])('close keeps its timeout in a pipeline with abortHandlers %s', option =>
+  scene(1, async at => {
+    await fill(at, 1)
+    using warn = vi.spyOn(SimLogger.prototype, 'warn')
+    const pipeline = at.kafka.pipeline({ consumer: base })
+    const running = pipeline.run({ abortHandlers: option, eachMessage: () => at.sleep(25_000) })
+    await at.sleep(10_000)
+    await Promise.all([pipeline.close({ timeoutMs: 60_000 }), running])
+    expect(await at.committed()).toEqual({ 0: 1 })
+    expect(warn.mock.calls.map(([text]) => text).join()).not.toContain('abortHandlers')
+  }),
+)
 
 test('a batch whose handler watches its signal is finished and committed after that of run', () =>
   scene(1, async at => {

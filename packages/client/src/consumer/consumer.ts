@@ -41,8 +41,8 @@ import { CloseDeadlines, closeTimeoutMs, finishOtherHandlers } from './shutdown.
 import { consumerCommitter } from './transaction-committer.ts'
 
 const stillRunningText =
-  'the signal of run has aborted, but a handler has not returned: to abort the signals of ' +
-  'handlers too, and limit this wait, pass abortHandlers: true to run'
+  'the signal of run has aborted, but a handler has not returned: to limit this wait, as close ' +
+  'does, pass abortHandlers: true to run'
 
 /** Options of a call that can be aborted. */
 export interface SignalOptions {
@@ -148,8 +148,11 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     const onEnd = (): void => abort.abort()
     const onAbort = (): void => {
       // The loop has to outlast the caller's signal to deliver partial batches.
-      if (options.abortHandlers || limits?.maxWaitMs) return void this.#stopWithin(closeTimeoutMs)
+      if (limits?.maxWaitMs) return void this.#stopWithin(closeTimeoutMs)
       abort.abort()
+      // A `stop` or `close` that is in progress has its own timeout.
+      if (this.#stopped !== undefined) return
+      if (options.abortHandlers) return void this.#stopWithin(closeTimeoutMs)
       const { clock, log } = engine.core.env
       void clock.sleep(closeTimeoutMs, ended.signal).then(
         () => log.warn(stillRunningText),

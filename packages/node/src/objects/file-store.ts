@@ -70,7 +70,12 @@ export class FileStore implements ObjectStore {
     // After a failure it is not asked again, because a mount that hangs would take every thread.
     let asking: Promise<boolean> | undefined
     const ask = async (): Promise<boolean> => {
-      const isUnlinked = await inThread('isUnlinked', [descriptor], this.location, closed.signal)
+      const isUnlinked = await inThread(
+        'isUnlinked',
+        [descriptor, this.#root],
+        this.location,
+        closed.signal,
+      )
       asking = undefined
       return isUnlinked
     }

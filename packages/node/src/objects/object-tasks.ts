@@ -138,8 +138,12 @@ function remove(root: string, key: string): void {
   })
 }
 
-function isUnlinked(descriptor: number): boolean {
-  return fs.fstatSync(descriptor).nlink === 0
+/** Whether an open folder is deleted, and its file system is still the one at `root`. */
+function isUnlinked(descriptor: number, root: string): boolean {
+  const { nlink, dev } = fs.fstatSync(descriptor)
+  let path = root
+  while (!fs.existsSync(path) && dirname(path) !== path) path = dirname(path)
+  return nlink === 0 && fs.statSync(path).dev === dev
 }
 
 function quietly(cleanUp: () => void): void {
