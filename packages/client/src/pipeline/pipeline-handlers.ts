@@ -24,7 +24,7 @@ export interface PipelineHandlers<K = Buffer, V = Buffer, OutK = RawData, OutV =
   readonly eachBatch?:
     | ((batch: Batch<K, V>, output: PipelineOutput<OutK, OutV>) => unknown)
     | undefined
-  /** Closes the pipeline when aborted. Without `abortHandlers`, a running handler finishes first. */
+  /** Closes the pipeline when aborted. Without `abortHandlers`, handlers finish first. */
   readonly signal?: AbortSignal | undefined
   /** Whether `signal` acts as `close()` does, which waits at most 10 s. Default: `false`. */
   readonly abortHandlers?: boolean | undefined

@@ -48,7 +48,7 @@ export interface RunOptions<K, V> extends ConsumerBatchOptions {
   readonly signal?: AbortSignal | undefined
   /**
    * Whether `signal` acts as `stop()` does: it aborts the signals of running handlers, and waits at
-   * most 10 s for them. Default: `true` with `maxWait`, where it cannot be turned off; else `false`.
+   * most 10 s for them. Default: `false`. With `maxWait`, it always does.
    */
   readonly abortHandlers?: boolean | undefined
 }
