@@ -87,7 +87,7 @@ export const guidePrograms: Programs = {
     ready: 'listening',
     files: {
       'main.ts': using(
-        'kafka, serve',
+        'exitIfFatal, kafka, serve',
         changed(
           part(blockAfter(transactionsPage, '## Writing atomically'), 'await using producer'),
           {
@@ -95,7 +95,7 @@ export const guidePrograms: Programs = {
             'await producer.transaction(': 'await serve(key => producer.transaction(',
             "key: 'alice'": 'key',
             "key: 'bob'": 'key',
-            '\n})': '\n}))',
+            '\n})': '\n}).catch(exitIfFatal))',
           },
         ),
       ),

@@ -4,7 +4,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { type Consumer, Kafka, type RunOptions } from 'klamm'
+import { type Consumer, Kafka, KafkaError, type RunOptions } from 'klamm'
 import pg from 'pg'
 
 const pool = new pg.Pool({ connectionString: process.env.DATABASE_URL, allowExitOnIdle: true })
@@ -61,4 +61,10 @@ export async function serve(handle: (body: string) => Promise<void>): Promise<vo
   await once(server.listen(Number(process.env.PORT), '127.0.0.1'), 'listening')
   console.log('listening')
   await once(process, 'SIGTERM')
+}
+
+/** After a fatal error a producer must be replaced, which a restart does. */
+export function exitIfFatal(error: unknown): never {
+  if (KafkaError.is(error) && error.fatal) process.exit(1)
+  throw error
 }
