@@ -3,7 +3,8 @@
 import { defineQueue, type Kafka, typed } from 'klamm'
 import { isBuggy } from './variant.ts'
 
-export async function startRenewals(kafka: Kafka, charge: () => void) {
+/** The bank ignores a charge whose key it has seen. */
+export async function startRenewals(kafka: Kafka, charge: (key?: string) => void) {
   const producer = kafka.producer()
   const renewals = defineQueue('renewals', {
     defaults: '0.8',
@@ -11,10 +12,10 @@ export async function startRenewals(kafka: Kafka, charge: () => void) {
     backoff: false,
     jobs: { renew: { data: typed<string>() } },
   })
-  await renewals.worker(async ({ data: customer }, { step }) => {
+  await renewals.worker(async ({ id, data: customer }, { step }) => {
     if (isBuggy)
       charge() // the bug: each attempt repeats this
-    else await step.run('charge', charge)
+    else await step.run('charge', () => charge(id)) // a crash can repeat a step, hence the key
     await step.run('receipt', async () => {
       await producer.send({ topic: 'receipts', messages: [{ value: customer }] })
     })
