@@ -8,6 +8,7 @@ import { readFile } from '../../../scripts/repository.ts'
 import { eventually } from '../eventually.ts'
 import {
   changed,
+  committed,
   expectRecorded,
   load,
   type Program,
@@ -16,6 +17,7 @@ import {
   post,
   type Run,
   recorded,
+  send,
   using,
 } from './program.ts'
 
@@ -25,11 +27,6 @@ const filesOf = (folder: string, ...names: string[]) =>
 const stop = "const stop = new AbortController()\nprocess.once('SIGTERM', () => stop.abort())"
 const queueImports = "import { defineQueue, typed, UnrecoverableError } from 'klamm'"
 const sleepImport = "import { setTimeout as sleep } from 'node:timers/promises'"
-
-async function send({ cluster }: Run, topic: string, key: string, value: string): Promise<void> {
-  await using producer = cluster.client().producer()
-  await producer.send({ topic, messages: [{ key, value }] })
-}
 
 /** A queue of the file `queues.ts`. */
 const queueOf = async (run: Run, name: string) => (await load(run, 'queues.ts'))[name]
@@ -70,8 +67,7 @@ const webhooks: Program = {
   },
   async check(run) {
     await expectRecorded(run, JSON.stringify(run.id))
-    const queue = await run.cluster.client().queue('webhooks', { create: false })
-    await using _ = queue
+    await using queue = await run.cluster.client().queue('webhooks', { create: false })
     assert.equal((await queue.getJob(`${webhookIds.get(run.id)}`))?.state, 'completed')
   },
 }
@@ -117,7 +113,7 @@ function reader(file: string, call: string, changes: Record<string, string>) {
     },
     act(run: Run) {
       const order = { id: run.id, customer: 'ada', item: 'lamp', cents: 900, discountCents: 100 }
-      return send(run, 'orders', order.customer, JSON.stringify(order))
+      return send(run, 'orders', JSON.stringify(order))
     },
   }
 }
@@ -323,6 +319,43 @@ const shop: Program = {
   check: run => expectRecorded(run, `charged ${run.id}`, `receipt for ${run.id}`),
 }
 
+const invoices: Program = {
+  topics: { orders: { numPartitions: 2 }, invoices: {} },
+  files: {
+    ...filesOf('tests/bugs', 'billing.ts', 'variant.ts'),
+    'main.ts': using(
+      'kafka',
+      "import { runBilling } from './billing.ts'",
+      'await runBilling(kafka)',
+    ),
+  },
+  act: run => send(run, 'orders'),
+  check: async run => assert.notDeepEqual(await committed(run, 'invoices'), []),
+}
+
+/** Its bank ignores a charge whose key it has seen. */
+const renewals: Program = {
+  topics: { receipts: {} },
+  files: {
+    ...filesOf('tests/bugs', 'renewals.ts', 'variant.ts'),
+    'main.ts': using(
+      'kafka, record',
+      "import { startRenewals } from './renewals.ts'",
+      'await startRenewals(kafka, async (key = crypto.randomUUID()) => void (await record(key)))',
+    ),
+  },
+  async act({ id, cluster }) {
+    await using queue = await cluster.client().queue('renewals', { create: false })
+    await queue.add('renew', id)
+  },
+  async check(run) {
+    assert.notDeepEqual(await committed(run, 'receipts'), [])
+    await using queue = await run.cluster.client().queue('renewals', { create: false })
+    const { rowCount } = await run.db.query('SELECT DISTINCT text FROM results')
+    assert.equal(rowCount, (await queue.getSummary()).totals.completed, 'a card was charged twice')
+  },
+}
+
 export const examplePrograms: Programs = {
   webhooks,
   counts,
@@ -343,4 +376,6 @@ export const examplePrograms: Programs = {
   thanks,
   ratings,
   shop,
+  invoices,
+  renewals,
 }

@@ -1,10 +1,10 @@
 // Turns the main programs of the other guides into services, and says what each page promises.
 
 import assert from 'node:assert/strict'
-import { string } from 'klamm'
 import {
   blockAfter,
   changed,
+  committed,
   expectRecorded,
   load,
   type Programs,
@@ -12,6 +12,7 @@ import {
   post,
   type Run,
   recorded,
+  send,
   using,
 } from './program.ts'
 
@@ -25,29 +26,6 @@ const fileOf = (page: string, name: string) => blockAfter(page, `\`\`\`js\n// ${
 const queues = fileOf('docs/start/first-job.md', 'queues.mjs')
 const mailWorker = fileOf('docs/start/first-job.md', 'worker.mjs')
 const outbox = blockAfter('docs/queues/outbox.md', '# Outbox')
-
-async function send({ id, cluster }: Run, topic: string): Promise<void> {
-  await using producer = cluster.client().producer()
-  await producer.send({ topic, messages: [{ key: id, value: id }] })
-}
-
-/** The committed values of the run's key. */
-async function committed({ id, cluster }: Run, topic: string): Promise<unknown[]> {
-  await using consumer = cluster.client().consumer({
-    topics: [topic],
-    partitions: 'all',
-    fromBeginning: true,
-    isolationLevel: 'read_committed',
-    key: string(),
-    value: string(),
-  })
-  const found: unknown[] = []
-  await Promise.all([
-    consumer.run({ eachMessage: ({ key, value }) => void (key === id && found.push(value)) }),
-    consumer.caughtUp().then(() => consumer.stop()),
-  ])
-  return found
-}
 
 const letters = {
   topics: { 'guide-letters': { numPartitions: 2 } },

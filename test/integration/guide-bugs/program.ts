@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { string } from 'klamm'
 import type { FindBugsOptions, TestCluster } from 'klamm/testing'
 import type pg from 'pg'
 import { readFile } from '../../../scripts/repository.ts'
@@ -77,4 +78,32 @@ export async function post(url: string, body: string): Promise<Response> {
   const response = await fetch(url, { method: 'POST', body })
   assert.ok(response.ok, `the service returned HTTP ${response.status}`)
   return response
+}
+
+/** Sends one message, whose key is the run's id. */
+export async function send({ id, cluster }: Run, topic: string, value = id): Promise<void> {
+  await using producer = cluster.client().producer()
+  await producer.send({ topic, messages: [{ key: id, value }] })
+}
+
+/** The committed values of the messages that have the run's id as their key or value. */
+export async function committed({ id, cluster }: Run, topic: string): Promise<unknown[]> {
+  await using consumer = cluster.client().consumer({
+    topics: [topic],
+    partitions: 'all',
+    fromBeginning: true,
+    isolationLevel: 'read_committed',
+    key: string(),
+    value: string(),
+  })
+  const found: unknown[] = []
+  await Promise.all([
+    consumer.run({
+      eachMessage({ key, value }) {
+        if (key === id || value === id) found.push(value)
+      },
+    }),
+    consumer.caughtUp().then(() => consumer.stop()),
+  ])
+  return found
 }
