@@ -12,8 +12,8 @@ import type { LogState } from './log-state.ts'
 import { TurnAllowance } from './read-allowance.ts'
 import { type Segments, segmentName, sequenceKey } from './segments.ts'
 import {
-  costPerReadBytes,
-  maxCostBytes,
+  type Cost,
+  loadCost,
   partOf,
   type Run,
   runsOf,
@@ -33,6 +33,9 @@ import { storedBatches } from './stored-batch.ts'
 const maxWaitingLoads = 4_096
 /** `loadLeaves` covers this many keys, which fill several leaves. */
 const keysOfLeaves = 256
+
+/** Finding a place in the page cache takes as long as copying, checking and sending 4 KiB. */
+const turnCost: Cost = { maxBytes: turnBytes, placeBytes: 4 * 1024 }
 
 const pageBytes = 4_096
 const oneByte = new Uint8Array(1)
@@ -67,7 +70,7 @@ export class BatchLoader {
     const [{ index }, where] = [log, `log ${log.id}`]
     const { maxBytes, takenBytes = 0 } = request
     const rest = takenBytes === 0 ? request : { ...request, maxBytes: maxBytes - takenBytes }
-    const selection = this.#select(index, rest, turnBytes)
+    const selection = this.#select(index, rest, turnCost)
     let missed: Run | undefined
     const copy = (run: Run, target: Uint8Array): boolean => {
       const offset = offsetOf(index, selection, request, run)
@@ -89,7 +92,7 @@ export class BatchLoader {
   loaded(log: LogState, request: ReadRequest, onLoad: () => void): Loaded {
     if (!this.isOn) return { endOffset: request.endOffset, isWhole: true }
     const { index } = log
-    const selection = this.#select(index, request, maxCostBytes)
+    const selection = this.#select(index, request, loadCost)
     const missed = runsOf(index, selection.rows).find(run => {
       const offset = offsetOf(index, selection, request, run)
       const result = this.#probe(index, offset, run)
@@ -137,14 +140,14 @@ export class BatchLoader {
     )
   }
 
-  #select(index: BatchIndex, request: ReadRequest, costLimit: number): Selection {
+  #select(index: BatchIndex, request: ReadRequest, cost: Cost): Selection {
     if (!this.isOn) return selectBatches(index, request)
     const hasPage = (offset: number): boolean => {
       const result = this.#restorePage(index, offset)
       const isFirst = offset === request.fromOffset
       return result === 'copied' || this.#mayWait(index, offset, isFirst, result)
     }
-    return selectBatches(index, request, hasPage, costLimit)
+    return selectBatches(index, request, hasPage, cost)
   }
 
   #restorePage(index: BatchIndex, offset: number): CopyResult {
@@ -229,43 +232,32 @@ export class BatchLoader {
     const { index } = log
     const from = request.fromOffset
     // A load that repeats an evicted one must be smaller, so it may end within a value.
-    const first = selectBatches(index, request, () => false, maxCostBytes, !isReduced)
-    const { rows, sizeBytes, costBytes, nextOffset, stop } = first
-    const needsPage = stop === 'page' && rows.length === 0
-    const [run] = runsOf(index, rows.slice(0, 1))
-    if (!needsPage && run === undefined) return undefined
-    if (isAhead && run && this.#copyCached(index, from, partOf(run), oneByte) === 'copied') {
-      return undefined
+    const select = (hasPage: (offset: number) => boolean): Selection =>
+      selectBatches(index, request, hasPage, loadCost, !isReduced)
+    const first = select(() => false)
+    const page = first.rows.length === 0 && first.stop === 'page' && index.chunkWith(from)?.page
+    const mostBytes = Math.min(request.maxBytes, log.sizeBytes, loadCost.maxBytes)
+    const load: Load = {
+      ...{ index, from, to: from + 1, sizeBytes: 0, state: 'page', isOneValue: true, isReduced },
+      costBytes: page ? mostBytes + loadCost.placeBytes : first.costBytes,
+      ...{ steps: [], waiting: new Set(), isRead: false },
     }
-    let step: 'page' | 'batches' | 'end' = 'page'
-    // The index is consulted again at each step, because batches move and segments are removed.
-    const nextParts = (): ValuePart[] => {
-      if (step === 'end' || log.deletedBy > 0) return []
-      const chunk = index.chunkWith(from)
-      const page = step === 'page' && chunk?.isEvicted ? chunk.page : undefined
-      step = page === undefined ? 'end' : 'batches'
-      if (page !== undefined) return [pagePart(page)]
-      const wanted = needsPage ? request : { ...request, endOffset: load.to }
-      const selection = selectBatches(
-        index,
-        wanted,
-        offset => offset === from,
-        maxCostBytes,
-        !isReduced,
-      )
-      load.to = Math.max(from + 1, selection.nextOffset)
-      load.sizeBytes = selection.sizeBytes
+    const partsOf = ({ rows, nextOffset, sizeBytes }: Selection): ValuePart[] => {
+      const runs = runsOf(index, rows)
+      load.to = Math.max(from + 1, nextOffset)
+      load.sizeBytes = sizeBytes
       load.state = 'loading'
-      const runs = runsOf(index, selection.rows)
       load.isOneValue = runs.every(({ sequence }) => sequence === runs[0]?.sequence)
       return runs.map(partOf)
     }
-    const mostBytes = Math.min(request.maxBytes, log.sizeBytes, maxCostBytes) + costPerReadBytes
-    const load: Load = {
-      ...{ index, from, to: Math.max(from + 1, nextOffset), sizeBytes, isOneValue: true },
-      state: needsPage ? 'page' : 'loading',
-      costBytes: needsPage ? mostBytes : costBytes,
-      ...{ isReduced, nextParts, waiting: new Set(), isRead: false },
+    if (page) {
+      const batches = () => (log.deletedBy > 0 ? [] : partsOf(select(offset => offset === from)))
+      load.steps.push(() => [pagePart(page)], batches)
+    } else {
+      const parts = partsOf(first)
+      if (parts[0] === undefined) return undefined
+      if (isAhead && this.#copyCached(index, from, parts[0], oneByte) === 'copied') return undefined
+      load.steps.push(() => parts)
     }
     this.queue.add(load)
     return load

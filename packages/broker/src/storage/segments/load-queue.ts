@@ -5,7 +5,7 @@ import type { Clock, StorageEngine, ValuePart } from '@klamm/base/env'
 import type { BatchIndex } from './batch-index.ts'
 import type { LoadedRange } from './core/load-policy.ts'
 import { Fifo } from './fifo.ts'
-import { costPerReadBytes, maxCostBytes } from './select-batches.ts'
+import { loadCost } from './select-batches.ts'
 import type { ReadCounts } from './store-api.ts'
 
 /** A finished load is forgotten after one to two of these, or when its reader has passed it. */
@@ -16,8 +16,8 @@ export interface Load extends LoadedRange {
   readonly costBytes: number
   /** Whether it cannot be made smaller. */
   isOneValue: boolean
-  /** Called at its start, and again after each step until it returns nothing. */
-  readonly nextParts: () => readonly ValuePart[]
+  /** What is left to load: the index page, if that is needed, and then the batches. */
+  readonly steps: (() => readonly ValuePart[])[]
   /** Who waits for its end. */
   readonly waiting: Set<() => void>
   /** Whether a read has reached its end. */
@@ -102,9 +102,9 @@ export class LoadQueue {
       const requestedMs = this.#waiting.peek()?.[1] ?? 0
       let loads: Load[] = []
       // Half of the largest load, so that a reader works while the next task runs.
-      for (let bytes = 0; bytes < maxCostBytes / 2 && this.#waiting.size > 0; ) {
+      for (let bytes = 0; bytes < loadCost.maxBytes / 2 && this.#waiting.size > 0; ) {
         const [load] = this.#waiting.shift() as readonly [Load, number]
-        bytes += Math.max(load.costBytes, costPerReadBytes)
+        bytes += Math.max(load.costBytes, loadCost.placeBytes)
         loads.push(load)
       }
       while (loads.length > 0) loads = await this.#step(loads)
@@ -131,7 +131,7 @@ export class LoadQueue {
   /** A load that fails must end too, or its readers would keep the broker from stopping. */
   #partsOf(load: Load): readonly ValuePart[] {
     try {
-      if (!this.isClosed) return load.nextParts()
+      if (!this.isClosed) return load.steps.shift()?.() ?? []
     } catch (error) {
       this.#options.onFailure(error)
     }

@@ -6,10 +6,14 @@ import type { BatchIndex } from './batch-index.ts'
 import { type Place, segmentName, sequenceKey } from './segments.ts'
 import type { ReadRequest } from './store-api.ts'
 
-/** Looking up a place and asking the kernel for it takes as long as copying this many bytes. */
-export const costPerReadBytes = 16 * 1024
+/** A limit on the work of reading batches. Each separate place counts as `placeBytes` more. */
+export interface Cost {
+  readonly maxBytes: number
+  readonly placeBytes: number
+}
+
 /** What one load takes from the segments. Other readers wait for 32 ms of a cloud volume. */
-export const maxCostBytes = 4 * 1024 * 1024
+export const loadCost: Cost = { maxBytes: 4 * 1024 * 1024, placeBytes: 16 * 1024 }
 
 export interface Selection {
   /** Positions in the index. */
@@ -30,7 +34,7 @@ export function selectBatches(
   index: BatchIndex,
   { fromOffset, endOffset, maxBytes, atLeastOne }: ReadRequest,
   hasPage?: (offset: number) => boolean,
-  costLimit: number = Number.POSITIVE_INFINITY,
+  cost: Cost = { ...loadCost, maxBytes: Number.POSITIVE_INFINITY },
   isWhole = false,
 ): Selection {
   const rows: number[] = []
@@ -48,7 +52,7 @@ export function selectBatches(
     if (nextOffset >= endOffset) break
     const mayEnd = !isWhole || sequence < 0 || index.isEvicted(n) || index.sequence(n) !== sequence
     if (mayEnd && sizeBytes > 0 && sizeBytes >= maxBytes) return end('limit')
-    if (mayEnd && costBytes >= costLimit) return end('cost')
+    if (mayEnd && costBytes >= cost.maxBytes) return end('cost')
     if (index.isEvicted(n) && hasPage?.(nextOffset) === false) return end('page')
     const lastOffset = index.lastOffset(n)
     if (lastOffset >= endOffset) break
@@ -56,8 +60,9 @@ export function selectBatches(
     const isTooLarge = sizeBytes + size > maxBytes && !(atLeastOne && rows.length === 0)
     if (mayEnd && isTooLarge) return end('limit')
     if (index.appended(n) === undefined) {
-      costBytes += size + (index.sequence(n) === sequence ? 0 : costPerReadBytes)
+      const previous = sequence
       sequence = index.sequence(n)
+      costBytes += size + (sequence === previous ? 0 : cost.placeBytes)
     }
     rows.push(n)
     sizeBytes += size
