@@ -47,8 +47,11 @@ export class BufferPool {
   #isShrinkDue = false
   /** The memory of the buffers that have been neither given back nor kept. */
   usedBytes = 0
-  /** The size of all buffers that have ever had an owner. */
-  takenBytes = 0
+  /**
+   * The size of all buffers that have ever had an owner. From -0, V8 stores a float at once.
+   * Otherwise it would change the field's type at 2 GiB, and compile most of the broker again.
+   */
+  takenBytes = -0
 
   constructor(options: BufferPoolOptions) {
     this.#options = options

@@ -47,7 +47,7 @@ export class DiskMonitor implements AsyncDisposable {
   readonly #space = new DiskSpace()
   #freeBytes = Number.POSITIVE_INFINITY
   /** The store's `appendedBytes` at the last check of free disk space. */
-  #appendedBytes = 0
+  #appendedBytes = -0 // See `BufferPool.takenBytes`.
   #volumeBytes = -1
   #expansions = 0
   #clientReserveBytes = 0

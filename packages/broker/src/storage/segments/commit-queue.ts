@@ -74,7 +74,7 @@ export class CommitQueue {
   /** Bytes of batches that are in `#queue` or are being written to disk. */
   #queuedBytes = 0
   /** Total bytes of batches queued since the store was opened. */
-  #appendedBytes = 0
+  #appendedBytes = -0 // See `BufferPool.takenBytes`.
   #inFlight = 0
   #isScheduled = false
   /** Whether to roll to a new segment file at the next write to disk, even if nothing is queued. */
