@@ -56,13 +56,15 @@ export function watchMachine(): () => number {
   }
 }
 
-function sumOver(pids: readonly number[], figureOf: (pid: number) => number): number {
-  let sum = 0
-  for (const pid of pids) {
+export function withDescendants(pids: readonly number[]): number[] {
+  return pids.flatMap(pid => {
     const children = procFile(`${pid}/task/${pid}/children`).match(/\d+/g) ?? []
-    sum += figureOf(pid) + sumOver(children.map(Number), figureOf)
-  }
-  return sum
+    return [pid, ...withDescendants(children.map(Number))]
+  })
+}
+
+function sumOver(pids: readonly number[], figureOf: (pid: number) => number): number {
+  return withDescendants(pids).reduce((sum, pid) => sum + figureOf(pid), 0)
 }
 
 function numberIn(text: string, name: string): number {

@@ -6,6 +6,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { RunningCluster } from '../against/systems/running.ts'
+import { withDescendants } from '../processes.ts'
 
 /** The functions of V8 below which all work of a collection happens, in any thread. */
 const collecting =
@@ -20,7 +21,8 @@ export function collectingPercentIn(stacks: string): number {
 /** Samples for `ms`. The returned function analyses that, which takes CPU time itself. */
 export function sample({ directory, pids }: RunningCluster, ms: number): () => Promise<number> {
   const file = join(directory, 'perf.data')
-  const args = ['record', '-qgBN', '-F', '499', '-e', 'cpu-clock', '-o', file, '-p', pids.join()]
+  const all = withDescendants(pids).join()
+  const args = ['record', '-qgBN', '-F', '499', '-e', 'cpu-clock', '-o', file, '-p', all]
   const perf = spawn('perf', [...args, '--', 'sleep', `${ms / 1_000}`], { stdio: 'inherit' })
   const ended = once(perf, 'exit')
   ended.catch(() => {})

@@ -33,7 +33,7 @@ const limits = { 'anonymous memory': 0.5, "brokers' heaps": 0.1, "applications' 
 const heads = [
   'minute',
   ...Object.keys(limits).map(title => `${title}, MB`),
-  ...['disk, MB', 'completed', "restore point's age, s"],
+  ...["applications' young generations, MB", 'disk, MB', 'completed', "restore point's age, s"],
 ]
 
 if (values.out !== undefined) mkdirSync(values.out, { recursive: true })
@@ -83,16 +83,17 @@ if (values.out !== undefined) writeFileSync(join(values.out, 'RESULTS-calm.md'),
 async function sample(): Promise<number[]> {
   // Before the collections, which a real service does not get.
   const anonymousMb = anonymousMbOf(service.pids)
-  let [brokersMb, applicationsMb] = [0, 0]
+  let [brokersMb, applicationsMb, youngsMb] = [0, 0, 0]
   for (const index of firstInstances) {
     // This also drops the durations, which would be a leak of the benchmark's own.
     await service.call(index, 'take', 'add')
-    const { brokerMb, applicationMb } = await service.call(index, 'heaps')
+    const { brokerMb, applicationMb, youngMb } = await service.call(index, 'heaps')
     brokersMb += brokerMb
     applicationsMb += applicationMb
+    youngsMb += youngMb
   }
   const rest = [service.site.diskMb, await total('completed'), await service.call(0, 'backupAge')]
-  return [anonymousMb, brokersMb, applicationsMb, ...rest]
+  return [anonymousMb, brokersMb, applicationsMb, youngsMb, ...rest]
 }
 
 async function total(name: 'expected' | 'completed'): Promise<number> {

@@ -2,11 +2,14 @@
 
 import { once } from 'node:events'
 import { Session } from 'node:inspector/promises'
+import { getHeapSpaceStatistics } from 'node:v8'
 import { runInThisContext } from 'node:vm'
 
 export interface Heaps {
   readonly applicationMb: number
   readonly brokerMb: number
+  /** The resident size of the application's young generation, which V8 chooses. */
+  readonly youngMb: number
 }
 
 /** The buffers that one collection finds dead are certain to be freed only by the next. */
@@ -23,6 +26,8 @@ const expression = `(() => {
 
 /** Heaps and their buffers after a full collection. The inspector session opens no port. */
 export async function collectedHeaps(): Promise<Heaps> {
+  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')
+  const youngMb = (young?.physical_space_size ?? 0) / 1e6
   const session = new Session()
   session.connect()
   try {
@@ -35,7 +40,7 @@ export async function collectedHeaps(): Promise<Heaps> {
     if (sessionIds.length === 0) throw new Error("the broker's thread was not found")
     let brokerMb = 0
     for (const sessionId of sessionIds) brokerMb += await evaluateIn(session, sessionId)
-    return { applicationMb: runInThisContext(expression), brokerMb }
+    return { applicationMb: runInThisContext(expression), brokerMb, youngMb }
   } finally {
     session.disconnect()
   }
