@@ -8,7 +8,12 @@ test('a load that throws fails the store, and its task’s readers are woken all
   const engine = new MemoryEngine()
   const queue = new LoadQueue({ engine, clock: undefined, maxRunning: 1, onFailure })
   const add = (step: Load['steps'][0]) =>
-    queue.add({ index: {}, costBytes: 1, steps: [step], waiting: new Set([onLoad]) } as unknown as Load)
+    queue.add({
+      index: {},
+      costBytes: 1,
+      steps: [step],
+      waiting: new Set([onLoad]),
+    } as unknown as Load)
   const damage = new Error('a damaged index page')
   add(() => {
     throw damage
