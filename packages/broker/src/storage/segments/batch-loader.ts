@@ -235,11 +235,11 @@ export class BatchLoader {
     const select = (hasPage: (offset: number) => boolean): Selection =>
       selectBatches(index, request, hasPage, loadCost, !isReduced)
     const first = select(() => false)
-    const page = first.rows.length === 0 && first.stop === 'page' && index.chunkWith(from)?.page
+    const needsPage = first.rows.length === 0 && first.stop === 'page'
     const mostBytes = Math.min(request.maxBytes, log.sizeBytes, loadCost.maxBytes)
     const load: Load = {
       ...{ index, from, to: from + 1, sizeBytes: 0, state: 'page', isOneValue: true, isReduced },
-      costBytes: page ? mostBytes + loadCost.placeBytes : first.costBytes,
+      costBytes: needsPage ? mostBytes + loadCost.placeBytes : first.costBytes,
       ...{ steps: [], waiting: new Set(), isRead: false },
     }
     const partsOf = ({ rows, nextOffset, sizeBytes }: Selection): ValuePart[] => {
@@ -250,9 +250,10 @@ export class BatchLoader {
       load.isOneValue = runs.every(({ sequence }) => sequence === runs[0]?.sequence)
       return runs.map(partOf)
     }
-    if (page) {
-      const batches = () => (log.deletedBy > 0 ? [] : partsOf(select(offset => offset === from)))
-      load.steps.push(() => [pagePart(page)], batches)
+    if (needsPage) {
+      const page = index.chunkWith(from)?.page
+      if (page !== undefined) load.steps.push(() => [pagePart(page)])
+      load.steps.push(() => (log.deletedBy > 0 ? [] : partsOf(select(offset => offset === from))))
     } else {
       const parts = partsOf(first)
       if (parts[0] === undefined) return undefined
