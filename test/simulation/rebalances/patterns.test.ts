@@ -12,4 +12,7 @@ describe.each(Object.keys(patterns) as PatternName[])('the program %s', name => 
   )
 })
 
+test('a stop during a revocation begins no second partial batch', () =>
+  runPattern('batchingSink', 9025))
+
 test.each([1, 2])('a member keeps working while a join waits for a dead peer: %i', runSurvivor)

@@ -57,6 +57,8 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
   abort = new AbortController()
   /** Whether `onPartitionsRevoked` has yet to succeed for the partition. */
   needsFlush = false
+  /** False once a revocation or a stop has decided whether to deliver the partial batch. */
+  mayGetLastBatch = true
   /**
    * Set if the partition has its own stream (see `Consumer.partitions`). It is called to wake that
    * stream when records can be delivered.
@@ -83,6 +85,11 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
   /** Whether a handler is processing the partition's records. */
   get isBusy(): boolean {
     return this.#isBusy
+  }
+
+  /** Whether the running handler has the partial batch of a stopped partition. */
+  get isInLastBatch(): boolean {
+    return this.#isInLastBatch
   }
 
   /** Whether a record can be delivered now. */

@@ -48,19 +48,26 @@ export class Delivery<K, V> {
     this.cancelBatches(this.#lastBatches.keys())
   }
 
-  /** Delivers a revoked partition's partial batch, and resolves when that has been handled. */
+  /**
+   * Delivers a revoked partition's partial batch, and resolves when that has been handled. If a
+   * stop overlaps a revocation, the first call decides. The revocation would not wait for a batch
+   * that a later call began, so the next owner would repeat it.
+   */
   async deliverLastBatch(partition: OwnedPartition<K, V>): Promise<void> {
-    if (this.#isSuspended || this.#batching?.isPartial(partition) !== true) return
-    const claimed = this.#lastBatches.get(partition) ?? Promise.withResolvers<void>()
-    this.#lastBatches.set(partition, claimed)
-    this.#waiting.shift()?.()
-    await claimed.promise
-    await partition.whenIdle()
+    if (this.#isSuspended || this.#batching === undefined) return
+    if (partition.mayGetLastBatch && this.#batching.isPartial(partition)) {
+      this.#lastBatches.set(partition, Promise.withResolvers())
+      this.#waiting.shift()?.()
+    }
+    partition.mayGetLastBatch = false
+    await this.#lastBatches.get(partition)?.promise
+    if (partition.isInLastBatch) await partition.whenIdle()
   }
 
   /** Leaves the partitions' partial batches to their next owner. */
   cancelBatches(partitions: Iterable<OwnedPartition<K, V>>): void {
     for (const partition of partitions) {
+      partition.mayGetLastBatch = false
       this.#batching?.cancel(partition)
       this.#lastBatches.get(partition)?.resolve()
       this.#lastBatches.delete(partition)
