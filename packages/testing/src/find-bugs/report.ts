@@ -8,6 +8,8 @@ export interface Result {
   readonly run: Run
   /** Why `check` or `act` failed. */
   readonly error: string | undefined
+  /** Whether it failed because it did not end in time. */
+  readonly isTimeout: boolean
   /** What was unfinished when the time was up. */
   readonly left: readonly string[]
 }

@@ -11,7 +11,7 @@ import { cheapFirst, faultsAt, maxNth, nameOf, orderPairs, type Plan, parsePlan 
 import { type Sent, suspectsIn, timerPauseMs } from './polls.ts'
 import { bugText, eventsOf, passText, type Result, runText } from './report.ts'
 import { maxEvents, maxRounds, now } from './run.ts'
-import { isTimeout, maxPauseMs, notRestarted, raiseStartLimit, Service } from './service.ts'
+import { maxPauseMs, notRestarted, raiseStartLimit, Service } from './service.ts'
 import { clusterOptions, type Settings, settingsOf } from './settings.ts'
 import { oneLine } from './text.ts'
 import {
@@ -241,7 +241,7 @@ class Search {
     if (patient.error !== undefined || !patient.run.isComplete) return
     const isOwn = first.left.length === 0 && lateResultMs !== timeoutMs
     const option = isOwn ? 'lateResultMs or --late-result-ms' : 'timeoutMs or --timeout-ms'
-    const advice = isTimeout(first.error) ? raiseStartLimit : `Raise ${option}`
+    const advice = first.isTimeout ? raiseStartLimit : `Raise ${option}`
     throw late(plan, `the right result came late. ${advice}`, first)
   }
 
@@ -253,7 +253,7 @@ class Search {
 
   /** A `check` that waits for the result also times out without work, so that is a failure. */
   #checkTimeout(result: Result): void {
-    if (!isTimeout(result.error) || result.error === this.#withoutWork) return
+    if (!result.isTimeout || result.error === this.#withoutWork) return
     throw new InconclusiveError(`${result.error}. ${raiseStartLimit}\n${runText(result)}`)
   }
 

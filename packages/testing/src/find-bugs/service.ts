@@ -36,7 +36,7 @@ export const notRestarted = 'did not start again'
 /** How much longer a restart is watched once it is overdue. */
 const overdue = { limits: 3, leastMs: 60_000 }
 
-export const isTimeout = (error = ''): boolean => /^\w+ failed: it did not end within/.test(error)
+type Ending = Pick<Result, 'error' | 'isTimeout'>
 
 export class Service implements AsyncDisposable {
   readonly settings: Settings
@@ -125,7 +125,7 @@ export class Service implements AsyncDisposable {
 
   /** Whether `check` passes by now for the id of an earlier run. */
   async passes(id: string): Promise<boolean> {
-    return (await this.#call('check', id)) === undefined
+    return (await this.#call('check', id)).error === undefined
   }
 
   isStarting(name: string): boolean {
@@ -141,7 +141,7 @@ export class Service implements AsyncDisposable {
   /** Resolves with how `check` fails for an id without work, with that id removed. */
   async checkWithoutWork(): Promise<string | undefined> {
     const run = this.#nextRun([])
-    const error = await this.#call('check')
+    const { error } = await this.#call('check')
     for (const { key } of toDependencies(run.sent)) this.checkPoints.add(key)
     return error?.replaceAll(run.id, '')
   }
@@ -153,11 +153,11 @@ export class Service implements AsyncDisposable {
   async attempt(plan: Plan, workMs: number, resultMs: number): Promise<Result> {
     const run = this.#nextRun(plan)
     for (let acts = 1, down: string[] = []; ; acts++) {
-      const error = await this.#call('act')
+      const { error, isTimeout } = await this.#call('act')
       run.activeMs = now()
       if (error === undefined) break
       if (run.injected === 0 || acts === maxActs)
-        return { run, error, left: [...down, 'act does not succeed'] }
+        return { run, error, isTimeout, left: [...down, 'act does not succeed'] }
       run.note(`${error.split('\n', 1)[0]}; it is called again`)
       down = (await this.#settle()).filter(each => each.endsWith(notRestarted))
     }
@@ -165,12 +165,12 @@ export class Service implements AsyncDisposable {
       const left = await this.#settle(workMs)
       const { activeMs } = run
       run.isChecking = true
-      const error = await this.#call('check')
+      const { error, isTimeout } = await this.#call('check')
       run.isChecking = false
-      if (left.length > 0) return { run, error, left }
+      if (left.length > 0) return { run, error, isTimeout, left }
       // A check during which the service did something proves nothing.
       if (run.activeMs !== activeMs) continue
-      if (error === undefined || run.idleMs >= resultMs) return { run, error, left }
+      if (error === undefined || run.idleMs >= resultMs) return { run, error, isTimeout, left }
     }
   }
 
@@ -186,18 +186,17 @@ export class Service implements AsyncDisposable {
     return []
   }
 
-  /** Resolves with the text of the failure, if there is one. */
-  async #call(name: 'act' | 'check', id: string = this.run.id): Promise<string | undefined> {
+  async #call(name: 'act' | 'check', id: string = this.run.id): Promise<Ending> {
     const { [name]: callback, startTimeoutMs, redact } = this.settings
     const calling = (async () => await callback(id, this.cluster))().then(
       result => (name === 'check' && result === false ? 'it returned false' : undefined),
       error => `${error?.message || error}`,
     )
-    const late = (): string => `it did not end within ${startTimeoutMs} ms`
-    const ending = untilAborted(calling, this.signal)
-    const text = await waitAtMost(ending, nodeClock, startTimeoutMs, late)
-    if (text === undefined) return undefined
-    return `${name} failed: ${redact(text).trim().slice(0, maxErrorLength)}`
+    const late = { text: `it did not end within ${startTimeoutMs} ms`, isTimeout: true }
+    const ending = untilAborted(calling, this.signal).then(text => ({ text, isTimeout: false }))
+    const { text, isTimeout } = await waitAtMost(ending, nodeClock, startTimeoutMs, () => late)
+    if (text === undefined) return { error: undefined, isTimeout }
+    return { error: `${name} failed: ${redact(text).trim().slice(0, maxErrorLength)}`, isTimeout }
   }
 
   async hasWorkLeft(): Promise<boolean> {
