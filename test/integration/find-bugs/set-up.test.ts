@@ -60,6 +60,15 @@ test.concurrent('a report says if the service commits nothing even without fault
   expect(message).toMatch(/^found a bug.*has not committed all its records, even while idle$/s)
 })
 
+test.concurrent('a bug and a pass name a request whose version is too old', async () => {
+  const env = { OLD_COMMIT: '1' }
+  const warning = 'the service sent OffsetCommit v1, but the brokers need v2 or later'
+  const { message } = await search({ env, only: failedPut, lateResultMs: 0 })
+  expect(message).toMatch(new RegExp(`^found a bug.*\nwarning: ${warning}`, 's'))
+  const { warnings } = await search({ env, only: 'delay:Kafka OffsetCommit orders' })
+  expect(warnings).toContainEqual(expect.stringContaining(warning))
+})
+
 test.concurrent('a fixed port that is in use is refused', async () => {
   const error = await search({ relayPorts: { Kafka: Number(variables.STORE_PORT) } })
   expect(error.message).toMatch(/relay for Kafka cannot listen on port \d+: EADDRINUSE/)

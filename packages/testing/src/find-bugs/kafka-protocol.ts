@@ -195,6 +195,13 @@ export function kafkaProtocol(context: KafkaContext): Protocol {
     const row: unknown = readers[wire.apiNameOf(apiKey) as keyof Readers]
     if (row === undefined) return { bytes: framed(frame) }
     const [schema, reader] = row as [wire.ApiSchema, Reader<wire.ApiSchema>]
+    const [oldest] = schema.versions
+    if (apiVersion < oldest) {
+      context.work.refusals.add(
+        `the service sent ${schema.name} v${apiVersion}, but the brokers need v${oldest} or later; ` +
+          'update its Kafka client, or the verdict may not hold for brokers that accept it',
+      )
+    }
     const body = wire.decodeRequest(schema, apiVersion, frame, bodyOffset)
     const { name, error, onResponse, ...facts } = reader(body, context)
     const hurried = { ...body, maxWaitMs: maxFetchWaitMs }

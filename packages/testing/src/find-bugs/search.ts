@@ -226,6 +226,7 @@ class Search {
     }
     // A client whose commits the brokers refuse also loses records, but for another reason.
     const notes = [...service.ignored].map(text => `warning: ${oneLine(text)}, even while idle`)
+    for (const text of service.work.refusals) notes.push(`warning: ${text}`)
     return new BugFoundError([bugText(bug, first), ...notes].join('\n'), bug)
   }
 
@@ -313,5 +314,6 @@ class Search {
         yield `${point} came ${length} times; the first ${maxNth(point)} got faults`
     if (points.length >= maxEvents) yield `only the first ${maxEvents} requests were watched`
     for (const text of ignored) yield `${text}, even while idle; runs stopped waiting for that`
+    yield* this.#service.work.refusals
   }
 }

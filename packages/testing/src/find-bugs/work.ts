@@ -20,6 +20,8 @@ const soonMs = 5_000
 export class Work {
   readonly groupIds = new Set<string>()
   readonly queueTopics = new Set<string>()
+  /** Says which of the service's requests are too old for the brokers. */
+  readonly refusals = new Set<string>()
   readonly #cluster: TestCluster
   readonly #kafka: Kafka
   /** The log of OffsetFetch requests, which tell the topics of each group. */

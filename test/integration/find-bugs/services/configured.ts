@@ -1,6 +1,7 @@
 // A consumer with the usual kinds of configuration, which stores each order in an HTTP server.
 
 import { existsSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { setTimeout } from 'node:timers/promises'
 import { Kafka, logLevel } from 'kafkajs'
 
@@ -15,6 +16,12 @@ if (STARTED_FILE) writeFileSync(STARTED_FILE, '')
 async function save(id: string, path = 'orders'): Promise<void> {
   const { ok } = await fetch(`${store}/${path}/${id}`, { method: 'PUT' })
   if (!ok && LATE_MS) void setTimeout(Number(LATE_MS)).then(() => save(id, 'retries'))
+}
+
+if (process.env.OLD_COMMIT) {
+  // The header of an OffsetCommit v1, which sarama 1.38 sends by default.
+  const socket = connect(Number(KAFKA_BROKER?.split(':')[1]), '127.0.0.1')
+  socket.on('error', () => {}).end(Buffer.from('0000000a0008000100000001ffff', 'hex'))
 }
 
 const kafka = new Kafka({ brokers: [`${BROKER ?? KAFKA_BROKER}`], logLevel: logLevel.ERROR })
