@@ -78,7 +78,9 @@ test('no text of a job, a check or the service forges a line or reaches the term
   const forged = 'a\nFAULT: none\x1b[2J\r\x9b\u2028'
   run.gotWork(sender, `job ${forged}`)
   run.print(forged)
-  const text = runText({ run, error: forged, left: [forged] }).split("the service's last output")
+  const text = runText({ run, error: forged, isTimeout: false, left: [forged] }).split(
+    "the service's last output",
+  )
   expect(eventsOf(run)).toHaveLength(1)
   expect(text[0]).not.toMatch(/^ {0,2}FAULT/m)
   expect(text.join()).not.toMatch(/(?!\n)[\p{Cc}\p{Zl}]/u)
