@@ -65,6 +65,9 @@ test('a recovery is advised only from a member that has records', () => {
   expect(reasonFor(standby)).toContain('stop the instances at host-3')
   expect(reasonFor(standby)).not.toContain('klamm recover')
   expect(reasonFor(standby, member('x', 0, false))).toContain('klamm recover -b host-4')
+  const sightings = seen(...three, standby)
+  const twice = nextStep(empty('a'), 3, [...sightings, ...sightings.slice(-1)])
+  expect(Object(twice).reason).toContain('stop the instances at host-3 and')
 })
 
 test('later entries of a list need not be running', () => {

@@ -176,12 +176,13 @@ function outranks(own: NewcomerFacts, other: NewcomerFacts): boolean {
 }
 
 function named(sightings: readonly Sighting[]): string {
-  const names = sightings
-    .slice(0, maxNamed)
-    .map(({ address, answer }) =>
+  const all = new Set(
+    sightings.map(({ address, answer }) =>
       'problem' in answer ? `${address} (${answer.problem})` : address,
-    )
-  const more = sightings.length - names.length
+    ),
+  )
+  const names = [...all].slice(0, maxNamed)
+  const more = all.size - names.length
   return names.join(', ') + (more > 0 ? ` and ${more} more` : '')
 }
 
