@@ -91,6 +91,14 @@ test('a load that only reuses buffers is not interrupted by a trim', () => {
   expect(thread.actions).toEqual([])
 })
 
+test('a heavy load collects only at the limit, even if its garbage grows slowly', () => {
+  const thread = new Thread(20, 200, 128 * mebibyte)
+  thread.pooledPerSecond = 100
+  thread.run(1, 0, 0)
+  thread.run(120, 2, 0.9)
+  expect(thread.actions).toEqual(['start', 'start', 'start'])
+})
+
 test('a steady load of small requests is not taken for a burst that has ended', () => {
   const thread = new Thread(20, 200, 128 * mebibyte)
   thread.run(10, 0, 0)

@@ -138,7 +138,8 @@ export class GarbagePolicy {
   /** The garbage at which a background collection starts. */
   #startBytes(nowMs: number): number {
     const bytes = startFraction * this.#limits.garbageBytes
-    if (nowMs - this.#collectedMs < slowGrowth.ms) return bytes
+    // The memory of a burst is returned when it ends.
+    if (this.#hadBurst || nowMs - this.#collectedMs < slowGrowth.ms) return bytes
     return Math.min(bytes, Math.max(slowGrowth.bytes, this.#heapFloorBytes / 2))
   }
 

@@ -3,6 +3,7 @@
 // groups and the client leave theirs to V8: without these flags, a job of 200 kB costs half more.
 
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
+import { freeBuffer } from '../buffers.ts'
 import { setTimeout } from './real-time.ts'
 
 /**
@@ -52,6 +53,7 @@ let isTuned = false
  * broker's startup time.
  */
 export function collectByAllMemory(): void {
+  freeBuffer(new ArrayBuffer(largestBlockBytes))
   if (!hasFlags) return
   isTuned = true
   setFlagsFromString('--external-memory-accounted-in-global-limit')
@@ -61,8 +63,6 @@ export function collectByAllMemory(): void {
   // code twice, which aborts the process. If Node strips TypeScript types, every thread runs
   // WebAssembly. That code is small enough to stay in memory, so never free the code.
   setFlagsFromString('--no-wasm-code-gc')
-  const block = new ArrayBuffer(largestBlockBytes) as ArrayBuffer & { transfer(bytes: 0): unknown }
-  block.transfer(0)
 }
 
 /** Whether `limitYoungGeneration` has changed a flag. */
@@ -113,8 +113,8 @@ const startupThresholds = [
  * is full, so that collections do not slow down a broker's startup.
  */
 export function collectAfterStart(): void {
-  if (!hasFlags) return
   collectByAllMemory()
+  if (!hasFlags) return
   for (const name of deferredGcFlags) setFlagsFromString(`--no-${name}`)
   for (const { name, atStart } of startupThresholds) setFlagsFromString(`--${name}=${atStart}`)
   setTimeout(endStartupTuning, startMs).unref()
