@@ -27,7 +27,9 @@ async function failure(file: string, more: Partial<FindBugsOptions>): Promise<Bu
 }
 
 test.concurrent('a consumer that is not idempotent gets a wrong result after a kill', async () => {
-  const { bug, message } = await failure('double-charge.ts', {})
+  // If the service starts slowly, these come before the kills, and also repeat the record.
+  const skip = ['fail:', 'lose:', 'delay:']
+  const { bug, message } = await failure('double-charge.ts', { skip })
   const fault = 'kill:Kafka OffsetCommit orders'
   expect(bug).toMatchObject({ fault, outcome: 'wrong', repeats: 2, recurred: 2 })
   expect(message).toMatch(/INSERT INTO charges.*was killed.* again.*2 !== 1.*--only 'kill:/s)
