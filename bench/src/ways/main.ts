@@ -23,6 +23,7 @@ const { values } = parseArgs({
     systems: { type: 'string', default: 'klamm:all,release,kafka' },
     checkout: { type: 'string' },
     node: { type: 'string', multiple: true, default: [process.execPath] },
+    'other-node': { type: 'string' },
     loads: { type: 'string', default: loads.join() },
     batch: { type: 'string', default: '131072' },
     tls: { type: 'boolean', default: false },
@@ -44,6 +45,7 @@ const choices = attempt(() =>
   ),
 )
 const nodes = new Map(values.node.map(nodeOf))
+const otherNodes = values['other-node'] ? new Map([nodeOf(values['other-node'])]) : nodes
 const chosenLoads = loads.filter(load => values.loads.split(',').includes(load))
 if (chosenLoads.length !== values.loads.split(',').length)
   fail(`--loads takes some of ${loads.join()}; got '${values.loads}'`)
@@ -66,8 +68,11 @@ const versions: string[] = []
 for (const build of new Set([...choices.map(each => each.build), kafka]))
   versions.push(`${build.name}: ${await build.install()}`)
 
-const entrants = [...nodes].flatMap(([version, node]) =>
-  choices.map(choice => ({ ...choice, system: onNode(choice, version, node) })),
+const entrants = choices.flatMap(choice =>
+  [...(choice.build === klamm ? nodes : otherNodes)].map(([version, node]) => ({
+    ...choice,
+    system: onNode(choice, version, node),
+  })),
 )
 const systems = [
   ...entrants.map(({ system }) => system),
