@@ -85,6 +85,8 @@ export class GarbagePolicy {
   #hadLoad = false
   /** The same for a load that has allocated many buffers. */
   #hadBurst = false
+  /** Whether the last window had heavy traffic, whose memory is returned when it ends. */
+  #isPoolBusy = false
   #returnedMs = Number.NEGATIVE_INFINITY
   /** The least resident memory since memory was last returned. */
   #residentFloorBytes = Number.POSITIVE_INFINITY
@@ -138,8 +140,7 @@ export class GarbagePolicy {
   /** The garbage at which a background collection starts. */
   #startBytes(nowMs: number): number {
     const bytes = startFraction * this.#limits.garbageBytes
-    // The memory of a burst is returned when it ends.
-    if (this.#hadBurst || nowMs - this.#collectedMs < slowGrowth.ms) return bytes
+    if (this.#isPoolBusy || nowMs - this.#collectedMs < slowGrowth.ms) return bytes
     return Math.min(bytes, Math.max(slowGrowth.bytes, this.#heapFloorBytes / 2))
   }
 
@@ -158,7 +159,9 @@ export class GarbagePolicy {
       this.#residentFloorBytes = sample.residentBytes()
     }
     if (start !== undefined && sample.nowMs - start.nowMs < quiet.ms) return false
-    const allocatedBytes = this.#allocatedBytes + sample.pooledBytes - (start ?? sample).pooledBytes
+    const pooledBytes = sample.pooledBytes - (start ?? sample).pooledBytes
+    const allocatedBytes = this.#allocatedBytes + pooledBytes
+    this.#isPoolBusy = pooledBytes >= quiet.bytes
     this.#windowStart = sample
     this.#allocatedBytes = 0
     if (start === undefined) return false
