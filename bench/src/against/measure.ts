@@ -20,12 +20,15 @@ export interface Plan {
   readonly endMs: number
   readonly timingOf: (system: System) => Timing
   readonly minPort: number
+  /** Runs a round's systems at the same time, so that a change in the machine's speed hits all. */
+  readonly isTogether?: boolean
   /** Receives the results. */
   readonly run: Run
 }
 
 /** A row that takes this much longer than the longest warm-up hangs, and fails. */
 const hangMs = 180_000
+const portsPerSystem = 100
 
 export async function measureSystems(plan: Plan): Promise<void> {
   for (const [shape, rows] of Map.groupBy(plan.rows, row => row.shape)) {
@@ -41,12 +44,16 @@ export async function measureSystems(plan: Plan): Promise<void> {
     const { rounds, endMs } = plan
     const schedule = { rounds, endMs, order: 'reverse', onOutOfTime } as const
     for (const { round, subjects } of roundsOf(systems, schedule)) {
-      for (const system of subjects) {
+      const run = async (system: System, minPort: number): Promise<void> => {
         const reference = plan.systems.includes(system) ? undefined : system
         const own = rows.filter(row => row.reference === reference)
-        if (own.length === 0) continue
-        await attempt(`a cluster of ${system.name}`, () => runRows(plan, system, shape, own, round))
+        if (own.length === 0) return
+        const work = () => runRows({ ...plan, minPort }, system, shape, own, round)
+        await attempt(`a cluster of ${system.name}`, work)
       }
+      if (plan.isTogether)
+        await Promise.all(subjects.map((each, i) => run(each, plan.minPort + portsPerSystem * i)))
+      else for (const system of subjects) await run(system, plan.minPort)
     }
   }
 }
@@ -59,14 +66,14 @@ async function startOnce({ minPort, timingOf }: Plan, system: System, shape: Sha
 }
 
 async function runRows(
-  { run, timingOf, minPort }: Plan,
+  { run, timingOf, minPort, isTogether }: Plan,
   system: System,
   shape: Shape,
   rows: readonly Row[],
   round: number,
 ): Promise<void> {
   const timing = timingOf(system)
-  await untilQuiet(timing)
+  if (!isTogether) await untilQuiet(timing)
   await using cluster = await RunningCluster.start(system, shape, minPort)
   const session = new Session(cluster, timing, await firstRecord(cluster))
   let isMeasuring = false

@@ -28,6 +28,7 @@ const { values } = parseArgs({
     batch: { type: 'string', default: '131072' },
     tls: { type: 'boolean', default: false },
     perf: { type: 'boolean', default: false },
+    together: { type: 'boolean', default: false },
     rounds: { type: 'string', default: '2' },
     'warm-up': { type: 'string', default: '24' },
     'kafka-warm-up': { type: 'string', default: '180' },
@@ -38,6 +39,8 @@ const { values } = parseArgs({
 })
 
 const names = values.systems.split(',')
+if (values.together && names.includes(kafka.name))
+  fail('--together cannot include kafka, which needs a longer warm-up; set --systems')
 const choices = attempt(() =>
   choicesOf(
     names.filter(name => name !== kafka.name),
@@ -81,6 +84,7 @@ const systems = [
 const run: Run = { results: [], warmUps: [] }
 await measureSystems({
   ...{ ...settings, systems, rows, run, endMs: Number.POSITIVE_INFINITY },
+  isTogether: values.together,
   timingOf: system => (system === kafka ? timings.kafka : timings.klamm),
 })
 
