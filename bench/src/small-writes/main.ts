@@ -58,7 +58,7 @@ if (unknown !== undefined) {
   console.error(`--rows must be among ${rows.map(({ name }) => name).join(', ')}; got '${unknown}'`)
   process.exit(2)
 }
-const [rounds, turnMs, warmUpMs] = values.quick ? [1, 500, 500] : [5, 1_500, 6_000]
+const [rounds, turnMs, warmUpRounds] = values.quick ? [1, 500, 1] : [7, 1_000, 6]
 const other = klammIn(
   values.checkout ?? checkOut([...releaseCommits().values()].at(-1) ?? ''),
   'other',
@@ -74,12 +74,14 @@ async function measure({ shape, open }: Row): Promise<Figures[][]> {
   const writers: Writer[] = []
   for (const system of [klamm, other, ...floors] as System[]) {
     const cluster = stack.use(await RunningCluster.start(system, shape, 21_700))
-    const isFloor = floors.includes(system)
-    const writer = await (isFloor ? floorWriter : open)(cluster, stack)
-    await writer(isFloor ? turnMs : warmUpMs)
-    writers.push(writer)
+    writers.push(await (floors.includes(system) ? floorWriter : open)(cluster, stack))
   }
-  return await interleave(writers, { rounds, order: 'reverse' }, writer => writer(turnMs))
+  const turns = (count: number) =>
+    interleave(writers, { rounds: count, order: 'reverse' }, writer => writer(turnMs))
+  // In turns too. A broker regroups batches ten seconds after their writes, so one that had warmed
+  // up first would do more of that while it is measured.
+  await turns(warmUpRounds)
+  return await turns(rounds)
 }
 
 const lines: string[][] = []
