@@ -45,12 +45,23 @@ export function lineOf(
   }
 }
 
-/** Bold if it is the only best value among the systems. */
+/** Values that differ by less than this factor are a tie. */
+const leastLead = 1.05
+
+/** False for a tie: the values are close, or Klamm's ratio lies on both sides of 1. */
+function beats({ values, ratios, better }: Line, system: string, other: string): boolean {
+  const [own = 0, theirs = 0] = [values[system], values[other]]
+  const ratio = system === 'klamm' ? ratios[other] : other === 'klamm' ? ratios[system] : undefined
+  if (ratio !== undefined && ratio.low <= 1 && ratio.high >= 1) return false
+  return better === 'more' ? own > theirs * leastLead : own * leastLead < theirs
+}
+
+/** Bold if it beats all other values among the systems. */
 export function valueText(line: Line, system: string, among: readonly string[]): string {
   const value = line.values[system]
   if (value === undefined) return '–'
-  const others = among.flatMap(name => (name === system ? [] : (line.values[name] ?? [])))
-  const isBest = others.every(other => (line.better === 'more' ? value > other : value < other))
+  const others = among.filter(name => name !== system && name in line.values)
+  const isBest = others.every(other => beats(line, system, other))
   const text = Number.isInteger(value) ? `${value}` : numberText(value)
   return isBest && others.length > 0 ? `**${text}**` : text
 }

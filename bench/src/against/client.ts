@@ -129,7 +129,7 @@ async function atFixedRate(
 /** The longest time that any partition has no acknowledgement after a broker stops. */
 export async function failOver(
   { cluster, timing }: Session,
-  signal: 'SIGKILL' | 'SIGTERM',
+  signal: Parameters<RunningCluster['endLast']>[0],
 ): Promise<Measurement> {
   const topic = 'fail-over'
   await createTopic(cluster, topic)

@@ -11,10 +11,11 @@ import { refusal, rows } from './rows.ts'
 import { quick, type Timing, thorough } from './steady-state.ts'
 import { findingsOf, summariesOf, summaryTable } from './summary.ts'
 import { kafka } from './systems/kafka.ts'
-import { klamm, klammIn } from './systems/klamm.ts'
+import { klamm as build, klammIn } from './systems/klamm.ts'
 import { nats } from './systems/nats.ts'
 import { redis } from './systems/redis.ts'
 import type { System } from './systems/system.ts'
+import { systemOf, ways } from './systems/ways.ts'
 
 const others: Readonly<Record<string, System>> = { kafka, nats, redis }
 
@@ -22,6 +23,7 @@ const { values } = parseArgs({
   options: {
     against: { type: 'string', default: 'kafka' },
     checkout: { type: 'string' },
+    way: { type: 'string', default: 'broker' },
     rows: { type: 'string' },
     rounds: { type: 'string' },
     minutes: { type: 'string' },
@@ -33,13 +35,19 @@ const { values } = parseArgs({
   },
 })
 
+const way =
+  ways.find(each => each === values.way) ??
+  fail(`--way must be one of ${ways.join(', ')}; got '${values.way}'`)
+const inWay = (of: System): System => ({ ...systemOf({ build: of, way }), name: of.name })
+const klamm = inWay(build)
+
 await measure()
 // A row that hung may have left a client that still retries.
 process.exit()
 
 async function measure(): Promise<void> {
   const { against, checkout } = values
-  const other = checkout === undefined ? others[against] : klammIn(checkout, 'checkout')
+  const other = checkout === undefined ? others[against] : inWay(klammIn(checkout, 'checkout'))
   if (other === undefined) {
     fail(`--against must be one of ${Object.keys(others).join(', ')}; got '${against}'`)
   }
@@ -70,6 +78,10 @@ function chosenRows(other: System): string[] {
   if (unknown !== undefined) fail(`--rows must be among ${known.join(', ')}; got '${unknown}'`)
   return names.filter(name => {
     const row = rows.find(each => each.name === name)
+    if (row?.endsBroker && way !== 'broker') {
+      console.error(`${name} is measured only with --way broker`)
+      return false
+    }
     const reason = row && refusal(other, row)
     if (reason !== undefined) console.error(`${name} is not measured on ${other.name}: ${reason}`)
     return reason === undefined

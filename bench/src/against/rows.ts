@@ -15,6 +15,8 @@ export interface Row {
   readonly shape: Shape
   /** Runs only if `--rows` names it. */
   readonly isOptional?: boolean
+  /** It signals one broker, so each needs a process of its own. */
+  readonly endsBroker?: boolean
   /** Runs on this system instead of the two that are compared. */
   readonly reference?: System
   /** What a system without Kafka's protocol needs for the row; undefined if it cannot run it. */
@@ -65,7 +67,8 @@ export const rows: readonly Row[] = [
     measure: async session => perRequest(await session.steady(smallRequests)),
   },
   { name: 'latency', shape: warm, measure: onWarmCluster(latency) },
-  { name: 'kill', shape: warm, measure: onWarmCluster(each => failOver(each, 'SIGKILL')) },
+  failOverRow('kill', { ...plain }, 'SIGKILL'),
+  failOverRow('freeze', { ...plain }, 'SIGSTOP'),
   {
     name: 'start',
     shape: cold,
@@ -79,8 +82,9 @@ export const rows: readonly Row[] = [
     needs: usual,
     measure: async session => perByte(await session.fixed(usualLoad, 2), usualLoad),
   },
-  { name: 'stop-cold', shape: cold, measure: session => failOver(session, 'SIGTERM') },
+  failOverRow('stop-cold', cold, 'SIGTERM'),
   ...optional(
+    produceRow('produce-1k-fsync', { ...cold }, usual),
     produceRow('produce-1k-brokers1', single, usual),
     { name: 'transactions-16', shape: transactional, measure: each => transactions(each, 16) },
     { name: 'transactions-1', shape: transactional, measure: each => transactions(each, 1) },
@@ -98,6 +102,10 @@ function produceRow(name: string, shape: Shape, needs: ProduceSettings): Row {
   const load = javaProducer(needs)
   const measure = async (session: Session) => perByte(await session.steady(load), load)
   return { name, shape, needs, measure }
+}
+
+function failOverRow(name: string, shape: Shape, signal: Parameters<typeof failOver>[1]): Row {
+  return { name, shape, endsBroker: true, measure: session => failOver(session, signal) }
 }
 
 function jsonRows(shape: Shape, suffix: string): Row[] {

@@ -38,7 +38,11 @@ const { values } = parseArgs({
 const names = values.systems.split(',')
 const choices = chosenKlamms()
 const others = names.includes(kafka.name) ? [kafka] : []
-const systems = [...choices.map(systemOf), ...others]
+/** A single way has its build's name, under which its results are published. */
+const klamms = choices.map(each =>
+  choices.length > 1 ? systemOf(each) : { ...systemOf(each), name: each.build.name },
+)
+const systems = [...klamms, ...others]
 const builds = [...new Set(choices.map(({ build }) => build))]
 const works = listOf('rows', [...topicWorks, 'partitions', ...serviceWorks, 'recovery'])
 const topics = topicWorks.filter(work => works.includes(work))

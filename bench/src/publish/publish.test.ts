@@ -48,6 +48,14 @@ test("the README shows the fastest other client, a part's caveats, and what is m
   expect(text).toContain('A caveat.')
 })
 
+test.for([
+  { klamm: [104, 104], platformatic: [100, 100] },
+  { klamm: [150, 90], platformatic: [100, 100] },
+])('a tie is not bold: %o', speeds => {
+  const lines = [lineOf('produce 1 KiB, none: MB/s', 'more', Object.entries(speeds))]
+  expect(headlinesOf(resultsWith({ lines }))).toMatch(/producing: MB\/s \| \d+ \| \w+: 100 \|/)
+})
+
 test('all missing prerequisites are named at once', async () => {
   vi.stubEnv('PATH', import.meta.dirname)
   onTestFinished(() => void vi.unstubAllEnvs())

@@ -115,12 +115,12 @@ export class RunningCluster implements AsyncDisposable {
     return (Number.parseInt(stdout, 10) * 1_024) / 1e6
   }
 
-  /** Kills the last broker, or shuts it down gracefully. Resolves when it has exited. */
-  async endLast(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
+  /** Resolves when the last broker has exited. SIGSTOP only freezes it, for good. */
+  async endLast(signal: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP'): Promise<void> {
     this.check()
     const child = this.#processes.at(-1) as ChildProcess
     child.kill(signal)
-    await once(child, 'exit')
+    if (signal !== 'SIGSTOP') await once(child, 'exit')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
