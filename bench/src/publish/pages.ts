@@ -6,7 +6,8 @@ import { type Part, pageTitles, parts } from './parts.ts'
 import { keyOf, type Origin, type Results, type Stored } from './stored.ts'
 
 const legend = `Written by [\`npm run bench -- publish\`](README.md#the-published-run).
-The best figure is bold, unless it leads by under 5 % or not in all of the range. In brackets: the range of Klamm's figure divided by that one, by round.`
+The best figure is bold, unless it leads by under 5 % or the rounds disagree.
+In brackets: the range of Klamm's figure divided by that one, by round.`
 
 const mixed = '**The published results are from different builds or machines.**'
 
