@@ -78,8 +78,7 @@ async function measure({ shape, open }: Row): Promise<Figures[][]> {
   }
   const turns = (count: number) =>
     interleave(writers, { rounds: count, order: 'reverse' }, writer => writer(turnMs))
-  // In turns too. A broker regroups batches ten seconds after their writes, so one that had warmed
-  // up first would do more of that while it is measured.
+  // In turns too: with the same code on both sides, the one that warms up first measures worse.
   await turns(warmUpRounds)
   return await turns(rounds)
 }
