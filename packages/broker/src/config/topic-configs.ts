@@ -287,7 +287,9 @@ export const topicConfigs = {
     default: '1',
     min: 1,
     synonyms: ['min.insync.replicas'],
-    doc: 'Minimum number of in-sync replicas for a write with acks=all to succeed.',
+    doc:
+      'Minimum number of in-sync replicas for a write with acks=all to succeed. ' +
+      'A partition with fewer replicas than this needs all of them.',
   },
   preallocate: {
     type: 'boolean',
