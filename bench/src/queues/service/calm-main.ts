@@ -17,6 +17,7 @@ const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '60' },
     rate: { type: 'string', default: '30' },
+    'default-young-generation': { type: 'boolean', default: false },
     out: { type: 'string' },
   },
 })
@@ -40,6 +41,11 @@ if (values.out !== undefined) mkdirSync(values.out, { recursive: true })
 const version = await klamm.install()
 await bundleClient(klamm)
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
+// Otherwise V8 doubles an application's young generation at any time within the hour, and keeps the
+// pages when it shrinks again. That is bounded, but would hide a leak or look like one.
+if (!values['default-young-generation']) {
+  process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ''} --max-semi-space-size=8`
+}
 await using service = await Service.of(klamm)
 await service.start(firstInstances, {
   defaults: '0.7',
@@ -71,7 +77,7 @@ const verdicts = Object.entries(limits).map(([title, limit], i) => {
 })
 const page = [
   '# Results of the calm service',
-  `${version}, Node ${process.version}; ${thisMachine()}. [Method](README.md#a-calm-service).`,
+  `${version}, Node ${process.version}; ${thisMachine()}. [Method](README.md#checks-for-regressions).`,
   `    ${commandOf('calm', undefined)}`,
   ...problems.map(problem => `**${problem}**`),
   markdownTable(['MB', 'second third', 'last third', 'a minute', 'limit', 'verdict'], verdicts),
