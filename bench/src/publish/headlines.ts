@@ -23,8 +23,19 @@ const rabbitMq = { part: 'service', peers: { rabbitmq: 'RabbitMQ' } }
 const headlines: readonly Headline[] = [
   {
     ...streams,
-    title: 'Java client at full speed, producing / consuming: broker CPU, s/GB',
+    title: 'Java client, producing / consuming: MB/s',
+    lines: ['produce-1k: MB/s', 'consume-1k: MB/s'],
+  },
+  {
+    ...streams,
+    title: 'broker CPU meanwhile, s/GB',
     lines: ['produce-1k: CPU s/GB', 'consume-1k: CPU s/GB'],
+  },
+  {
+    ...streams,
+    part: 'fsync',
+    title: "producing with `fsync`, Klamm's default: MB/s",
+    lines: ['produce-1k-fsync: MB/s'],
   },
   { ...streams, title: '200 records/s: p99 latency, ms', lines: ['latency: p99 ms'] },
   {
@@ -33,7 +44,12 @@ const headlines: readonly Headline[] = [
     title: 'reading 300 MB of old records from disk, s',
     lines: ['large, disk: seconds'],
   },
-  { ...streams, title: 'fail-over after `kill -9`, ms', lines: ['kill: gap ms'] },
+  {
+    ...streams,
+    part: 'fail-over',
+    title: 'fail-over after `kill -9` / from a silent host, ms',
+    lines: ['kill: gap ms', 'freeze: gap ms'],
+  },
   { ...clients, title: 'Node client, producing: MB/s', lines: ['produce 1 KiB, none: MB/s'] },
   { ...clients, title: 'Node client, consuming: MB/s', lines: ['consume 1 KiB, none: MB/s'] },
   {
@@ -60,8 +76,11 @@ const headlines: readonly Headline[] = [
   },
 ]
 
-const durability =
-  'Clusters keep three copies. Jobs are flushed (RabbitMQ awaits two copies); records are not.'
+const conditions = [
+  "Against Kafka, Klamm's brokers are threads of one program; for the fail-over they are processes.",
+  'Clusters keep three copies. Records are flushed only in the row that says so.',
+  'Jobs are always flushed (RabbitMQ awaits two copies).',
+]
 
 /** Each row names its build unless all have the same. */
 export function headlinesOf(results: Results): string {
@@ -73,14 +92,18 @@ export function headlinesOf(results: Results): string {
     return [headline.title, ...cellsOf(headline, stored), ...build]
   })
   const notes = new Set([
-    durability,
+    ...conditions,
     isMixed
       ? '**The rows are from different builds or machines.**'
-      : `All rows are from Klamm ${sources[0]?.build}.`,
+      : `All rows are from Klamm ${sources[0]?.build} on ${nodeOf(sources[0])}.`,
     ...sources.flatMap(({ caveats = [] }) => caveats),
   ])
   const table = markdownTable(['load', 'Klamm', 'other', ...(isMixed ? ['build'] : [])], rows)
   return `${table}\n\n${[...notes].join('\n')}`
+}
+
+function nodeOf(stored: Stored | undefined): string {
+  return /Node v[\d.]+/.exec(stored?.machine ?? '')?.[0].replace('v', '') ?? 'an unknown Node'
 }
 
 function cellsOf({ lines: titles, peers }: Headline, stored: Stored | undefined): string[] {
