@@ -25,6 +25,7 @@ const { values } = parseArgs({
     systems: { type: 'string' },
     loads: { type: 'string' },
     checkout: { type: 'string' },
+    together: { type: 'boolean', default: false },
     rounds: { type: 'string' },
     out: { type: 'string' },
     durability: { type: 'string', default: 'fsync' },
@@ -48,6 +49,7 @@ const loads = choose('loads', [...usualLoads, ...furtherLoads], usualLoads)
 const isService = loads.includes(serviceLoad) || loads.includes(ratesLoad)
 if (isService && loads.length > 1)
   fail('the loads service and rates have their own systems, and must each run alone')
+if (values.together && !loads.includes(serviceLoad)) fail('--together needs --loads service')
 const entrants = [
   ...(isService
     ? choose('systems', serviceEntrants, serviceEntrants)
@@ -73,7 +75,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 const figures: Figure[] = []
 if (oneNode.length > 0) figures.push(...(await measureOneNode(entrants, oneNode, plan)))
 if (loads.includes(backlogLoad)) figures.push(...(await measureBacklog(entrants, plan)))
-if (loads.includes(serviceLoad)) figures.push(...(await measureManyQueues(entrants, plan)))
+if (loads.includes(serviceLoad))
+  figures.push(...(await measureManyQueues(entrants, plan, values.together)))
 const curves = loads.includes(ratesLoad) ? curvesOf(await measureRates(entrants, plan)) : undefined
 const lines = linesOf(figures)
 const table = curves === undefined ? tableOf(lines) : ratesTable(curves)

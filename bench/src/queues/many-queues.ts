@@ -19,7 +19,25 @@ const quickSeconds = { warmUp: 2, settle: 1, at1: 3, at30: 2, at300: 2 }
 
 const less = (title: string): Row => ({ title, better: 'less' })
 
-function rowsAt(rate: number, cost: Cost): [Row, number | readonly number[]][] {
+type Seconds = typeof fullSeconds
+type Measured = [Row, number | readonly number[]][]
+
+async function lightRows(service: Service, seconds: Seconds): Promise<Measured> {
+  const { percentOfCore } = await service.load(1, seconds.at1)
+  return [[less('1 job/s: CPU, % of a core'), percentOfCore]]
+}
+
+async function busyRows(service: Service, heavyRate: number, seconds: Seconds): Promise<Measured> {
+  const medium = await service.load(30, seconds.at30)
+  const heavy = await service.load(heavyRate, seconds.at300)
+  return [
+    ...rowsAt(30, medium),
+    ...rowsAt(heavyRate, heavy),
+    [less(`${heavyRate} jobs/s: anonymous memory, MB`), heavy.memoryMb],
+  ]
+}
+
+function rowsAt(rate: number, cost: Cost): Measured {
   const at = (title: string): Row => less(`${rate} jobs/s: ${title}`)
   return [
     // From the cost per job, so that a system that falls behind does not look cheaper.
@@ -33,6 +51,7 @@ function rowsAt(rate: number, cost: Cost): [Row, number | readonly number[]][] {
 export async function measureManyQueues(
   entrants: readonly Entrant[],
   { rounds, isQuick }: Plan,
+  isTogether: boolean,
 ): Promise<Figure[]> {
   await using stack = new AsyncDisposableStack()
   const seconds = isQuick ? quickSeconds : fullSeconds
@@ -47,18 +66,15 @@ export async function measureManyQueues(
   const figures: Figure[] = []
   for (const { round, subjects } of roundsOf(services, { rounds: rounds ?? (isQuick ? 1 : 3) })) {
     await sleep(1_000 * seconds.settle)
+    const measure = async (service: Service, rows: Promise<Measured>): Promise<void> => {
+      figures.push(...figuresOf(service.name, round, await rows))
+    }
     // This rate costs little more than waiting for a turn does, so all systems have it at once.
-    const light = await Promise.all(subjects.map(service => service.load(1, seconds.at1)))
-    for (const [i, service] of subjects.entries()) {
-      const medium = await service.load(30, seconds.at30)
-      const heavy = await service.load(300, seconds.at300)
-      const measured = figuresOf(service.name, round, [
-        [less('1 job/s: CPU, % of a core'), light[i]?.percentOfCore ?? Number.NaN],
-        ...rowsAt(30, medium),
-        ...rowsAt(300, heavy),
-        [less('300 jobs/s: anonymous memory, MB'), heavy.memoryMb],
-      ])
-      figures.push(...measured)
+    await Promise.all(subjects.map(service => measure(service, lightRows(service, seconds))))
+    for (const group of isTogether ? [subjects] : subjects.map(service => [service])) {
+      // Systems that run together share the highest rate, which occupies two cores.
+      const heavyRate = Math.round(300 / group.length)
+      await Promise.all(group.map(each => measure(each, busyRows(each, heavyRate, seconds))))
     }
     report(`round ${round + 1} done`)
   }
