@@ -62,7 +62,12 @@ export async function measureManyQueues(
     services.push(await Service.start(stack, entrant))
     report(`${entrant.name} started`)
   }
-  for (const service of services) await service.load(300, seconds.warmUp)
+  const groupsOf = (all: readonly Service[]) => (isTogether ? [all] : all.map(each => [each]))
+  // Systems that run together share the highest rate, which occupies two cores.
+  const sharing = isTogether ? services.length : 1
+  const heavyRate = Math.round(300 / sharing)
+  for (const group of groupsOf(services))
+    await Promise.all(group.map(each => each.load(heavyRate, sharing * seconds.warmUp)))
   const figures: Figure[] = []
   for (const { round, subjects } of roundsOf(services, { rounds: rounds ?? (isQuick ? 1 : 3) })) {
     await sleep(1_000 * seconds.settle)
@@ -71,11 +76,8 @@ export async function measureManyQueues(
     }
     // This rate costs little more than waiting for a turn does, so all systems have it at once.
     await Promise.all(subjects.map(service => measure(service, lightRows(service, seconds))))
-    for (const group of isTogether ? [subjects] : subjects.map(service => [service])) {
-      // Systems that run together share the highest rate, which occupies two cores.
-      const heavyRate = Math.round(300 / group.length)
+    for (const group of groupsOf(subjects))
       await Promise.all(group.map(each => measure(each, busyRows(each, heavyRate, seconds))))
-    }
     report(`round ${round + 1} done`)
   }
   for (const service of services) await service.verify()
