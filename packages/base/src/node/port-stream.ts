@@ -24,6 +24,12 @@ const lowMarkBytes = 1 << 18
  */
 const maxMessageBytes = 1 << 20
 
+/**
+ * From this size on, spare buffers go back in a message of their own. If they waited for a response
+ * to a write, each thread's memory would swing by all data that is being replicated.
+ */
+const maxHeldSpareBytes = 1 << 18
+
 interface StreamMessage {
   readonly data?: Uint8Array
   /**
@@ -66,6 +72,7 @@ export class PortStream implements ByteStream {
   #isAckWanted = false
   /** They go with the next message. */
   #spares: ArrayBuffer[] = []
+  #spareBytes = 0
   #closing: Closing | undefined
   #unreportedClose: Closing | undefined
 
@@ -188,6 +195,7 @@ export class PortStream implements ByteStream {
     if (spares.length === 0) this.#port.postMessage(message, transfer)
     else {
       this.#spares = []
+      this.#spareBytes = 0
       this.#port.postMessage({ ...message, spares }, [...transfer, ...spares])
     }
   }
@@ -199,13 +207,18 @@ export class PortStream implements ByteStream {
     if (message.spares !== undefined) for (const spare of message.spares) buffers?.addSpare(spare)
     if (message.data !== undefined) {
       this.#isAckWanted ||= message.wantsAck === true
-      if (message.wantsSpare && buffers)
-        this.#spares.push(buffers.allocate(message.data.length).buffer)
+      if (message.wantsSpare && buffers) this.#giveBack(buffers.allocate(message.data.length))
       if (this.#state === 'open') this.#inbox.push(message.data)
       else this.#ack(message.data.length)
     }
     if (message.end === true) this.#closing ??= { error: undefined }
     this.#deliver()
+  }
+
+  #giveBack({ buffer }: Uint8Array<ArrayBuffer>): void {
+    this.#spares.push(buffer)
+    this.#spareBytes += buffer.byteLength
+    if (this.#spareBytes >= maxHeldSpareBytes) this.#post({})
   }
 
   #onAck(bytes: number): void {
