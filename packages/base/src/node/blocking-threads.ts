@@ -1,6 +1,6 @@
 // Threads for blocking system calls. They take the place of libuv's thread pool, which belongs to
 // the application; see docs/internals/design/runtime.md#disk-threads. One thread runs while the
-// pool is in use. More start when tasks have to wait, and exit when they are idle.
+// pool is in use. More start when tasks have to wait, and exit when they are not needed.
 
 import { launchOptions } from './launch-options.ts'
 import { clearTimeout, performance, setImmediate, setTimeout, type Timeout } from './real-time.ts'
@@ -33,7 +33,7 @@ export interface TaskOptions {
 const defaultTimes = {
   /** Another thread starts when a task has waited this long, which is about what a start takes. */
   patienceMs: 50,
-  /** An additional thread exits when it has had no task for this long. */
+  /** An additional thread exits when it has not been needed for this long. */
   idleMs: 30_000,
   /** The same for every thread of a pool without users. The next user may come soon. */
   unusedMs: 1_000,
@@ -44,6 +44,12 @@ const defaultTimes = {
   /** After that was not enough, it does not block for this long. */
   noBlockingMs: 100,
 }
+
+/**
+ * A thread takes about 15 MB. With fewer tasks than this in `idleMs`, an additional one is needed
+ * only for long tasks, or for those that would have waited for `patienceMs` without it.
+ */
+const manyTasks = 30
 
 export interface BlockingThreadsOptions {
   readonly entry: URL
@@ -70,7 +76,11 @@ interface Thread {
   readonly sent: Job[]
   readonly resources: Set<string>
   readonly exited: Promise<void>
-  lastUsedMs: number
+  /** When it was last given a task. */
+  sentMs: number
+  neededMs: number
+  /** The tasks that it has ended since the last sweep. */
+  taskCount: number
 }
 
 /** Idle threads do not keep the process alive. */
@@ -243,7 +253,9 @@ export class BlockingThreads<Task> {
       sent: [],
       resources: new Set(),
       exited,
-      lastUsedMs: performance.now(),
+      sentMs: Number.NEGATIVE_INFINITY,
+      neededMs: performance.now(),
+      taskCount: 0,
     }
     this.#threads.push(thread)
     let reason: unknown = 'it gave no reason'
@@ -265,9 +277,9 @@ export class BlockingThreads<Task> {
   }
 
   #replied(thread: Thread, reply: TaskReply): void {
-    thread.lastUsedMs = performance.now()
     this.#loopIdleMs = loopIdleMs()
     const job = thread.sent.shift()
+    this.#noteNeed(thread, job)
     if (job === undefined) {
       thread.state = 'ready'
       this.#sweepLater()
@@ -276,6 +288,19 @@ export class BlockingThreads<Task> {
     else job.reject(Object.assign(new Error(reply.failed), { code: reply.code }))
     this.#dispatch()
     if (thread.sent.length === 0) thread.worker.unref()
+  }
+
+  /** `thread` has ended `job`, or has become ready. */
+  #noteNeed(thread: Thread, job: Job | undefined): void {
+    const nowMs = performance.now()
+    const index = this.#threads.indexOf(thread)
+    thread.taskCount += 1
+    if (index === 0 || job === undefined || job.isLong || thread.taskCount >= manyTasks) {
+      thread.neededMs = nowMs
+    }
+    const next = this.#threads[index + 1]
+    if (job === undefined || next === undefined || next.sentMs < thread.sentMs) return
+    if (nowMs - thread.sentMs >= this.#times.patienceMs) next.neededMs = nowMs
   }
 
   /** Ends idle threads from time to time, for as long as there are more than the users need. */
@@ -287,7 +312,8 @@ export class BlockingThreads<Task> {
     this.#sweep = setTimeout(() => {
       const ready = this.#threads.filter(({ state }) => state === 'ready')
       for (const thread of ready.slice(this.#userCount > 0 ? 1 : 0)) {
-        if (thread.sent.length > 0 || performance.now() - thread.lastUsedMs < idleMs) continue
+        thread.taskCount = 0
+        if (thread.sent.length > 0 || performance.now() - thread.neededMs < idleMs) continue
         thread.state = 'exiting'
         void thread.worker.terminate()
       }
@@ -305,6 +331,7 @@ function loopIdleMs(): number {
 function send(thread: Thread, job: Job): void {
   if (job.resource !== undefined) thread.resources.add(job.resource)
   if (thread.sent.push(job) === 1) thread.worker.ref()
+  thread.sentMs = performance.now()
   const { isForMailbox = false, task } = job
   if (isForMailbox && thread.mailbox.put(task as MailboxTask)) return
   thread.mailbox.messageSent()
