@@ -2,13 +2,14 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setEnvironmentData } from 'node:worker_threads'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { TestTask } from '../testing/task-thread.ts'
 import {
   BlockingThreads,
   type BlockingThreadsOptions,
   type TaskOptions,
 } from './blocking-threads.ts'
+import { performance } from './real-time.ts'
 
 const entry = new URL('../testing/task-thread.ts', import.meta.url)
 const patient = { timeout: 20_000 }
@@ -44,6 +45,38 @@ test('starts another thread for a task that waits, up to the limit, and ends it 
   expect(await threadOf()).toBe(first)
   use[Symbol.dispose]()
   await expect.poll(() => pool.threadCount, patient).toBe(0)
+})
+
+test.for([
+  { when: 'for one short task beside another', count: 1, blockedMs: 0, stays: false },
+  { when: 'for many tasks', count: 200, blockedMs: 0, stays: true },
+  { when: 'while the first was slow', count: 1, blockedMs: 50, stays: true },
+  { when: 'for a long task', count: 1, blockedMs: 0, isLong: true, stays: true },
+])('an additional thread that was used $when stays: $stays', async example => {
+  const idleMs = 1_000
+  let nowMs = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  onTestFinished(() => clock.mockRestore())
+  const { pool, threadOf } = poolOf({ times: { idleMs } })
+  using _ = pool.use()
+  await threadOf()
+  await threadOf({}, { isLong: true })
+
+  nowMs += idleMs / 2
+  const { until, open } = blocker()
+  const blocked = threadOf({ until })
+  for (let i = 0; i < example.count; i++) await threadOf({}, { isLong: example.isLong })
+  nowMs += example.blockedMs
+  open()
+  await blocked
+
+  nowMs += idleMs / 2
+  if (example.stays) {
+    await sleep(1.5 * idleMs)
+    expect(pool.threadCount).toBe(2)
+    nowMs += idleMs
+  }
+  await expect.poll(() => pool.threadCount, patient).toBe(1)
 })
 
 test('a long task leaves the first thread free, unless there may be no other', async () => {
