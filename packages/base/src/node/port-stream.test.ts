@@ -1,13 +1,13 @@
 // How memory returns to the sender's pool. All streams share the tests of the ByteStream contract.
 
-import { MessageChannel } from 'node:worker_threads'
+import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
 import { nodeBufferPool } from './buffer-pool.ts'
 import { PortStream } from './port-stream.ts'
 
 const mebibyte = 1024 * 1024
 
-function side(port) {
+function side(port: MessagePort) {
   const buffers = nodeBufferPool(16 * mebibyte)
   const stream = new PortStream(port, 'peer')
   const end = { stream, buffers, receivedBytes: 0 }
