@@ -5,7 +5,7 @@
 // index-pages.ts has saved a chunk to disk, the rows can be evicted from memory. Only a summary of
 // the chunk then stays in memory, and reading any row loads the chunk again.
 
-import { assert } from '@klamm/base'
+import { assert, freeBuffer } from '@klamm/base'
 import { isTransactionalBatch, lastSequenceOf } from '@klamm/protocol'
 import {
   addFingerprints,
@@ -22,6 +22,11 @@ import type { BatchInfo, StoredBatchHeader } from './store-api.ts'
 
 export const chunkRows = 1024
 const firstCapacity = 4
+/**
+ * Rows live long enough to reach V8's old generation, where they would cause full collections after
+ * they have been replaced. So they are freed at once, unless they are smaller than this.
+ */
+const minFreedBytes = 2 * 1024
 
 /**
  * Totals and bounds for the record batches in one `IndexChunk`. The summary stays in memory even
@@ -61,6 +66,12 @@ export interface SavedChunk {
 const noDoubles = new Float64Array(0)
 const noWords = new Uint32Array(0)
 const noSigned = new Int32Array(0)
+
+const mergedAway: PageSource = {
+  load() {
+    throw new Error('a chunk of the batch index was read after it was merged into another')
+  },
+}
 
 /** A batch whose bytes are still in memory, as its index entry sees it. See `Appended`. */
 export interface HeldBatch {
@@ -106,7 +117,8 @@ export class IndexChunk {
 
   /**
    * Concatenates consecutive parts of a batch index. A record batch that is still in memory holds a
-   * pointer to its index entry, so this method also updates those pointers.
+   * pointer to its index entry, so this method also updates those pointers. The rows of `chunks`
+   * must not be read afterwards.
    */
   static merged(chunks: readonly IndexChunk[]): IndexChunk {
     const merged = new IndexChunk()
@@ -120,6 +132,11 @@ export class IndexChunk {
         appended.row += shift
         merged.attachBatch(appended.row, appended)
       }
+    }
+    // Only now, because a page that cannot be loaded must leave all chunks usable.
+    for (const chunk of chunks) {
+      chunk.#freeRows()
+      chunk.#source = mergedAway
     }
     return merged
   }
@@ -405,6 +422,7 @@ export class IndexChunk {
       const capacity = Math.min(chunkRows, Math.max(firstCapacity, row * 4))
       const grown = new Float64Array(capacity * rowDoubles)
       grown.set(this.#doubles)
+      this.#freeRows()
       this.#setRows(grown)
     }
     this.#summary = undefined
@@ -416,6 +434,11 @@ export class IndexChunk {
     this.#doubles = doubles
     this.#words = new Uint32Array(doubles.buffer)
     this.#signed = new Int32Array(doubles.buffer)
+  }
+
+  #freeRows(): void {
+    const { buffer } = this.#doubles
+    if (buffer.byteLength >= minFreedBytes) freeBuffer(buffer as ArrayBuffer)
   }
 
   #load(): void {
