@@ -214,6 +214,11 @@ export function giveTo(owner: BufferOwner | undefined, bytes: Uint8Array): void 
   else owner.retain(bytes)
 }
 
+/** For code that would otherwise take a released buffer for an empty one. */
+export function assertNotReleased(bytes: Uint8Array): void {
+  usageOf(bytes)
+}
+
 function usageOf({ buffer }: { readonly buffer: Tracked }): Usage | undefined {
   const used = buffer[usage]
   assert(used === undefined || used.pool !== undefined, 'a buffer was used after its release')

@@ -4,6 +4,7 @@ export { assert, InvariantError, present, unreachable } from './assert.ts'
 export { Backoff, type BackoffOptions, backoffMs } from './backoff.ts'
 export { BoundedQueue, type QueueBounds } from './bounded-queue.ts'
 export {
+  assertNotReleased,
   BufferOwner,
   BufferPool,
   freeBuffer,

@@ -2,6 +2,7 @@
 // through JSON, costs several times as much as storing it.
 
 import { Buffer } from 'node:buffer'
+import { assertNotReleased } from '@klamm/base'
 import type { JobBytes, JobData } from './jobs.ts'
 
 /** Smaller data is as cheap in base64. */
@@ -21,7 +22,7 @@ class Bytes implements JobBytes {
   }
 }
 
-/** The result may keep `bytes`, which must not change afterwards. */
+/** The result may be a view of `bytes`, which must not change or be released while it is in use. */
 export function jobDataOf(bytes: Uint8Array): JobData {
   return bytes.length < minBytes ? bufferOf(bytes).toString('base64') : new Bytes(bytes)
 }
@@ -37,7 +38,7 @@ export function bytesOfJobData(data: JobData): Buffer {
 /** For version 1: moves the job's bytes to `data`, and leaves `true` in their place. */
 export function detachData(job: { readonly data: JobData | null }, data: Uint8Array[]): object {
   if (!isJobBytes(job.data)) return job
-  data.push(job.data.bytes)
+  data.push(bufferOf(job.data.bytes))
   return { ...job, data: true }
 }
 
@@ -57,5 +58,6 @@ export function attachData(jobs: readonly unknown[], data: readonly Uint8Array[]
 }
 
 function bufferOf(bytes: Uint8Array): Buffer {
+  assertNotReleased(bytes)
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }

@@ -2,6 +2,7 @@
 // end, and after their removal the stores must be empty and their logs small.
 
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
+import { checkReleasedBuffers } from '../checkers/released-buffers.ts'
 import type { Extension } from '../workload/extension.ts'
 import { Checkers } from './checkers.ts'
 import { Load } from './load.ts'
@@ -70,6 +71,7 @@ class Run {
     checkers.replayLogs()
     checkers.checkEmpty()
     await this.#steps.until('LIV extension', () => this.#extension?.unfinished(this.#cluster))
+    if (this.#extension === undefined) await checkReleasedBuffers(this.#cluster)
   }
 
   async #injectFaults(): Promise<void> {

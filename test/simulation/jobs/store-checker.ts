@@ -77,6 +77,8 @@ export class StoreChecker implements Evidence {
   /** By `${claim}`. */
   readonly claims = new Map<string, string>()
   readonly settled = new Set<string>()
+  /** Whether a client has sent the data of a job as bytes. Workers then ask for bytes too. */
+  hasBytes = false
   /** The counts after each commit; the index is the commit's number. */
   readonly counts: Record<JobState, number>[]
   /** The states of the job that each id finds, and the commits that they began with. */

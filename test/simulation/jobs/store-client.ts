@@ -2,7 +2,16 @@
 
 import type { Random } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
-import { AlterJobs, ClaimJobs, DescribeJobs, errorNameOf, isRetriable } from '@klamm/protocol'
+import {
+  AlterJobs,
+  attachData,
+  ClaimJobs,
+  DescribeJobs,
+  detachData,
+  errorNameOf,
+  isRetriable,
+  jobDataOf,
+} from '@klamm/protocol'
 import type {
   ClaimJobsBody,
   ClaimJobsResult,
@@ -26,6 +35,15 @@ import {
 type Api = typeof AlterJobs | typeof ClaimJobs | typeof DescribeJobs
 
 const bootstrap = brokerIds.map(id => ({ host: `broker-${id}`, port: 9092 }))
+
+/** As Klamm's client does, moves the large data of an added job to `data`. */
+function withBytes(operation: JobOperation, data: Uint8Array[]): object {
+  if (operation.op !== 'add' || typeof operation.job.data !== 'string') return operation
+  const bytes = jobDataOf(Buffer.from(operation.job.data, 'base64'))
+  if (typeof bytes === 'string') return operation
+  const job = { ...operation.job, data: bytes }
+  return { ...operation, job: detachData(job, data) }
+}
 
 export class StoreClient {
   readonly name: string
@@ -57,10 +75,13 @@ export class StoreClient {
     const sequence = ++this.#sequence
     const mark = `${this.name} ${sequence}`
     const request: SentRequest = { operations: [markOf(mark), ...given] }
-    const body = { session: this.name, sequence, operations: request.operations }
+    const data: Uint8Array[] = []
+    const operations = request.operations.map(each => withBytes(each, data))
+    const body = { session: this.name, sequence, operations }
+    this.#store.hasBytes ||= data.length > 0
     this.#store.requests.set(mark, request)
     for (let left = copies; left > 0; ) {
-      const results = await this.#send<unknown[]>(AlterJobs, body)
+      const results = await this.#send<unknown[]>(AlterJobs, body, data)
       if (results === undefined) continue
       left -= 1
       this.#must('JOB-4', resultsText(results) === request.expected, () => {
@@ -132,7 +153,7 @@ export class StoreClient {
     })
   }
 
-  async #send<T>(api: Api, body: unknown): Promise<T | undefined> {
+  async #send<T>(api: Api, body: unknown, data: Uint8Array[] = []): Promise<T | undefined> {
     const client = this.#client
     const { topic, partition } = this.#store.model.place
     this.#leader ??= (await client.topic(topic))?.leaders.get(partition)
@@ -140,12 +161,18 @@ export class StoreClient {
       topic,
       partitionIndex: partition,
       body: Buffer.from(JSON.stringify(body)),
-      data: [],
+      data,
     }
+    const version = data.length > 0 || (api === ClaimJobs && this.#store.hasBytes) ? 1 : 0
     const response =
       this.#leader &&
-      (await client.ask(this.#leader, to => to.request(api, 0, request), this.#timeoutMs))
-    if (response?.errorCode === 0) return JSON.parse(Buffer.from(response.body).toString())
+      (await client.ask(this.#leader, to => to.request(api, version, request), this.#timeoutMs))
+    if (response?.errorCode === 0) {
+      const result = JSON.parse(Buffer.from(response.body).toString())
+      if (response.data.length === 0) return result
+      this.#must('JOB-3', attachData(result.jobs, response.data), () => 'got data without a job')
+      return JSON.parse(JSON.stringify(result))
+    }
     const error = response && errorNameOf(response.errorCode)
     this.#must('JOB-4', !error || isRetriable(error), () => `${error}: ${response?.errorMessage}`)
     this.#leader = undefined

@@ -61,8 +61,8 @@ export const kafkaClientMutations: readonly Mutation[] = [
     hunt: workers,
     apply: () =>
       method(ShareBridge.prototype, 'acquire', original => {
-        return function (member, client, limits) {
-          return original.call(this, member, client, { ...limits, isDefault: false })
+        return function (member, client, limits, owner) {
+          return original.call(this, member, client, { ...limits, isDefault: false }, owner)
         }
       }),
   },

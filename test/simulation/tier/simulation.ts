@@ -6,6 +6,7 @@ import { SimObjectStore } from '@klamm/sim'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { applyHarm, dataTargets, harmsOf, Verifications } from '../backup/harms.ts'
 import { scenarioOf as backupScenarioOf } from '../backup/scenario.ts'
+import { checkReleasedBuffers } from '../checkers/released-buffers.ts'
 import { newCluster, outcomeOf, Steps, startFaults } from '../jobs/running.ts'
 import { faultsOf } from '../jobs/scenario.ts'
 import type { RunResult } from '../seeds.ts'
@@ -53,6 +54,7 @@ export async function simulateTier(
       demand('TIER-1', isKept, () => `partition ${partitionIndex} starts at ${startOffset}`)
     }
   })
+  let offloaded = 0
   const outcome = await outcomeOf(cluster, withText, async () => {
     await steps.boot()
     const limits = { 'local.retention.bytes': `${localBytes}`, 'retention.ms': '-1' }
@@ -83,12 +85,10 @@ export async function simulateTier(
     load.readAgain()
     await steps.until('TIER-2', () => load.unfinished())
     load.check()
+    for (const { leader, log, startOffset } of replicas())
+      if (leader !== undefined) offloaded += log.logStartOffset - startOffset
+    await checkReleasedBuffers(cluster)
   })
-  const leaders = replicas().filter(({ leader }) => leader !== undefined)
-  const offloaded = leaders.reduce(
-    (sum, each) => sum + each.log.logStartOffset - each.startOffset,
-    0,
-  )
   return { ...outcome, records: load.written.length, offloaded }
 }
 

@@ -1,8 +1,9 @@
 // One HTTP request with limits on time and size. It uses `node:http`, because `fetch` resolves
 // names in libuv's thread pool.
 
-import type { Agent, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
+import type { Agent, IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { LookupFunction, Socket } from 'node:net'
+import { freeBuffer } from '../buffers.ts'
 import { nodeClock } from './clock.ts'
 import { lookupHost } from './host-lookup.ts'
 import { openTunnel } from './http-tunnel.ts'
@@ -24,6 +25,8 @@ export interface HttpRequest {
   readonly tls?: TlsConnectOptions | undefined
   /** An HTTP proxy, through which the request goes in a tunnel. */
   readonly proxy?: URL | undefined
+  /** Frees the response's chunks once they are joined. Not for a client: a mock may own them. */
+  readonly freesChunks?: boolean
 }
 
 export interface HttpResponse {
@@ -57,6 +60,7 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
       // After an early refusal, the server may never read the rest of the body.
       if (!outgoing.writableFinished) outgoing.destroy()
     })
+    if (request.freesChunks === true) freeAtEnd(incoming, chunks)
   })
   const fail = (problem: string): void => {
     reject(new Error(problem))
@@ -67,6 +71,21 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
   outgoing.on('error', error => reject(withPreloadRemedy(error)))
   outgoing.end(body)
   return promise.finally(() => timer.cancel())
+}
+
+/** Node copies the chunks out of the socket's reads. Left to V8, both cause full collections. */
+function freeAtEnd(incoming: IncomingMessage, chunks: readonly Buffer[]): void {
+  const reads: Buffer[] = []
+  const onRead = (read: Buffer): void => {
+    if (reads.length < chunks.length) reads.push(read)
+  }
+  const { socket } = incoming
+  socket.on('data', onRead)
+  incoming.on('end', () => {
+    socket.off('data', onRead)
+    for (const { buffer, byteLength } of [...chunks, ...reads])
+      if (byteLength === buffer.byteLength) freeBuffer(buffer as ArrayBuffer)
+  })
 }
 
 function agentFor({ origin: { protocol }, proxy, idleMs }: HttpRequest): Agent {

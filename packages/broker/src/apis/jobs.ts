@@ -199,7 +199,7 @@ export const claimJobs = handler({
   schema: ClaimJobs,
   versions: [0, 1],
   refuse,
-  handle: handlerOf(async (needs, { access, signal, apiVersion }, request, data) => {
+  handle: handlerOf(async (needs, { access, signal, apiVersion, owner }, request, data) => {
     const checkAccess = (): void => {
       if (!access.isEnforced || mayWork(access, request.topic, groupOf(needs, request.topic)))
         return
@@ -238,7 +238,7 @@ export const claimJobs = handler({
     if (body.followers !== undefined) checkHasState(needs, request.topic)
     const { claims, leader } = readyIn(replica) ?? (await replica.whenLeading())
     checkSource(access, request, leader.store)
-    const result = await claims.handle({ ...body, outcomes }, signal)
+    const result = await claims.handle({ ...body, outcomes, owner }, signal)
     if (needs.backups?.claims !== undefined) await needs.backups.claims.save(result, signal)
     checkAccess()
     checkSource(access, request, leader.store)

@@ -48,7 +48,10 @@ export const shareFetch: Handler<Needs, typeof ShareFetch> = handler({
       return partitions.map(partitionIndex => ({ topicId, partitionIndex }))
     })
     const asked = shareRequestOf(needs, context, request)
-    const result = await shares.handle({ ...asked, fetch: { forgotten, limits, memory } })
+    const result = await shares.handle({
+      ...asked,
+      fetch: { forgotten, limits, memory, owner: context.owner },
+    })
     if ('error' in result) {
       // Clients retry this error immediately, so delay the response, as Kafka does.
       const isFull = result.error === 'SHARE_SESSION_LIMIT_REACHED'

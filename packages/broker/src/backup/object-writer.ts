@@ -1,6 +1,6 @@
 // Packs pieces into data objects, and stores a few objects at a time.
 
-import { assert, concatBytes } from '@klamm/base'
+import { assert, BufferOwner, concatBytes, freeBuffer } from '@klamm/base'
 import { crc32c } from '@klamm/protocol'
 import type { Piece } from './core/catalogue.ts'
 
@@ -22,6 +22,8 @@ export class ObjectWriter {
   #chunks: Uint8Array[] = []
   #length = 0
   #count = 0
+  /** Retains `#chunks`. */
+  readonly #owner = new BufferOwner()
   /** The first failed put. No further one starts. */
   #failure: { readonly error: unknown } | undefined
 
@@ -34,6 +36,7 @@ export class ObjectWriter {
     let crc = 0
     for (const chunk of chunks) {
       crc = crc32c(chunk, crc)
+      this.#owner.retain(chunk)
       this.#chunks.push(chunk)
       this.#length += chunk.length
     }
@@ -56,16 +59,22 @@ export class ObjectWriter {
     if (this.#failure !== undefined) throw this.#failure.error
     if (this.#length === 0) return
     const name = this.#options.nameOf(this.#count)
+    const bytes = concatBytes(this.#chunks)
     const put: Promise<void> = this.#options
-      .put(name, concatBytes(this.#chunks))
+      .put(name, bytes)
       .then(
-        () => void this.#stored.add(name),
+        () => {
+          this.#stored.add(name)
+          // A put that has failed may still be reading them.
+          freeBuffer(bytes.buffer as ArrayBuffer)
+        },
         (error: unknown) => {
           this.#failure ??= { error }
         },
       )
       .finally(() => this.#puts.delete(put))
     this.#puts.add(put)
+    this.#owner[Symbol.dispose]()
     this.#chunks = []
     this.#length = 0
     this.#count += 1
@@ -73,7 +82,7 @@ export class ObjectWriter {
 
   /** Ends when no put runs any more. Rejects unless every piece is stored. */
   async finish(): Promise<void> {
-    await this.endObject().catch(() => undefined)
+    await this.endObject().catch(() => this.#owner[Symbol.dispose]())
     await Promise.all(this.#puts)
     if (this.#failure !== undefined) throw this.#failure.error
   }

@@ -1,6 +1,7 @@
 // A leader's log as it was at a cut. Automatic deletion and the cleaner wait for its release, but
 // DeleteRecords and a change of leader do not, so every read checks that the log is still the same.
 
+import type { BufferOwner } from '@klamm/base'
 import type { LogPin } from '../partition/hooks.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo } from '../storage/segments/store-api.ts'
@@ -94,6 +95,7 @@ export class PinnedLog implements LogPin {
   async read(
     offset: number,
     maxBytes: number,
+    owner: BufferOwner,
     endOffset: number = this.cut.endOffset,
   ): Promise<Batches> {
     const { log } = this.partition
@@ -107,6 +109,7 @@ export class PinnedLog implements LogPin {
         bytes,
         endOffset,
         from === offset || bytes < leftBytes,
+        owner,
       )
       if (found === undefined || found.nextOffset === offset) throw this.#changed()
       all.chunks = all.chunks.concat(found.chunks)

@@ -1,7 +1,7 @@
 // Uploads what the catalogue lacks of the logs of one cut. What was stored before a failure or the
 // time limit is reported too, so that the next round goes on from there.
 
-import { assert } from '@klamm/base'
+import { assert, BufferOwner } from '@klamm/base'
 import { type Clock, ObjectStoreError } from '@klamm/base/env'
 import type { Pacer } from '../background/pacer.ts'
 import type { TopicConfig } from '../config/topic-config.ts'
@@ -131,7 +131,8 @@ async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
   let mustFinish = !isRepaired || task.hasErased === true
   for (let offset = work.from; offset < log.cut.endOffset; ) {
     if (isLate() && !mustFinish) throw new RoundFailed('the upload has not caught up yet')
-    const batches = await log.read(offset, extentBytes)
+    using owner = new BufferOwner()
+    const batches = await log.read(offset, extentBytes, owner)
     mustFinish ||= hasHoles(offset, batches.infos)
     if (mustFinish && work.from > firstOffset) {
       offset = firstOffset
@@ -159,8 +160,9 @@ async function repair(work: Work, firstOffset: number, options: UploadOptions): 
     if (from >= to || to > work.from) continue
     const extents: Extent[] = []
     for (let offset = from; offset < to; ) {
+      using owner = new BufferOwner()
       const batches = log.has(offset, to)
-        ? await log.read(offset, options.extentBytes, to)
+        ? await log.read(offset, options.extentBytes, owner, to)
         : undefined
       if (batches === undefined || hasHoles(offset, batches.infos)) return false
       const extent = addExtent(offset, batches, isFinal, options)

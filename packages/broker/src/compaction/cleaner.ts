@@ -74,7 +74,7 @@ export interface CleanedTransactions {
 /** The result for one batch: unchanged, removed, or its rewritten bytes. */
 export type CleanResult = 'same' | 'gone' | Uint8Array
 
-/** Runs compaction tasks, inline or in a worker thread. */
+/** Runs compaction tasks, inline or in a worker thread. It takes over the buffer of `batches`. */
 export interface Cleaner extends AsyncDisposable {
   indexKeys(task: IndexKeysTask): Promise<void>
   /** Resolves with one result per batch. */

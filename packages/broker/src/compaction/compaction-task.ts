@@ -1,7 +1,7 @@
 // Compacts this broker's logs one at a time, highest dirty ratio first. Each replica compacts
 // independently: offsets do not change, so replication is unaffected.
 
-import { assert, concatBytes } from '@klamm/base'
+import { assert, BufferOwner, concatBytes } from '@klamm/base'
 import { type Clock, type Logger, TaskScope, untilAborted } from '@klamm/base/env'
 import { readBatchHeader, splitBatches } from '@klamm/protocol'
 import type { Pacer } from '../background/pacer.ts'
@@ -181,7 +181,8 @@ export class CompactionTask implements AsyncDisposable {
     const keys = new SharedArrayBuffer(KeyOffsets.bytesFor(recordCount))
     for (let offset = dirtyOffset; offset < endOffset; ) {
       const maxBytes = await log.load(offset, pieceBytes, endOffset)
-      const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes) : undefined
+      using owner = new BufferOwner()
+      const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes, owner) : undefined
       if (piece === undefined) return false
       // An aborted record must not supersede the committed value of its key.
       const live = piece.batches.filter((_batch, i) => piece.infos[i]?.isAborted !== true)
@@ -194,7 +195,8 @@ export class CompactionTask implements AsyncDisposable {
     const withBatches = new Set<number>()
     for (let offset = log.logStartOffset; offset < endOffset; ) {
       const maxBytes = await log.load(offset, pieceBytes, endOffset)
-      const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes) : undefined
+      using owner = new BufferOwner()
+      const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes, owner) : undefined
       if (piece === undefined) return false
       const cleaned = await cleaner.clean({
         batches: concatBytes(piece.batches),
@@ -263,12 +265,13 @@ export function readPiece(
   from: number,
   endOffset: number,
   maxBytes: number,
+  owner?: BufferOwner,
 ): Piece | undefined {
   const { log } = partition
   // Retention may have advanced the log start offset.
   const offset = Math.max(from, log.logStartOffset)
   if (offset >= endOffset) return { infos: [], batches: [], nextOffset: endOffset }
-  const found = partition.read(offset, maxBytes, endOffset, true)
+  const found = partition.read(offset, maxBytes, endOffset, true, owner)
   if (found === undefined) return undefined
   const { chunks, nextOffset } = found
   const batches = chunks.flatMap(splitBatches)

@@ -8,11 +8,11 @@ export class PooledCleaner implements Cleaner {
   readonly #thread = new WorkerThread(siblingUrl('cleaner', import.meta.url))
 
   indexKeys(task: IndexKeysTask): Promise<void> {
-    return this.#thread.run('indexKeys', task)
+    return this.#thread.run('indexKeys', task, [task.batches.buffer as ArrayBuffer])
   }
 
   clean(task: CleanTask): Promise<readonly CleanResult[]> {
-    return this.#thread.run('clean', task)
+    return this.#thread.run('clean', task, [task.batches.buffer as ArrayBuffer])
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,5 +1,6 @@
 // Manages this broker's replicas of job stores, whose tables share one page cache.
 
+import type { BufferPool } from '@klamm/base'
 import { LogThrottle, NextTurn, type Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { levels } from '@klamm/protocol/levels'
@@ -29,6 +30,7 @@ import { TableReplica, tableFormat } from './table/table-replica.ts'
 export interface JobStoresOptions
   extends IndexServices,
     Omit<SenderServices, 'warnings' | 'release' | keyof IndexServices> {
+  readonly buffers: BufferPool | undefined
   readonly handOver: ForwardingServices['handOver']
   readonly layers: () => BrokerLayers
   readonly voterIds: () => readonly number[]

@@ -1,5 +1,6 @@
 // Reads the batches of a replica's log, committed or not, for an index that is derived from it.
 
+import type { BufferOwner } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
 import { splitBatches } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
@@ -14,8 +15,9 @@ export function batchesFrom(
   offset: number,
   maxBytes: number,
   endOffset: number = partition.log.logEndOffset,
+  owner?: BufferOwner,
 ): Uint8Array[] {
-  const read = partition.read(offset, maxBytes, endOffset, true)
+  const read = partition.read(offset, maxBytes, endOffset, true, owner)
   if (read === undefined) throw new StorageError('corrupt', `the log ${partition.key} is corrupt`)
   return read.chunks.flatMap(splitBatches)
 }

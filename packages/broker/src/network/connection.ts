@@ -13,7 +13,7 @@ import {
   type Timer,
   tlsMismatchAlert,
 } from '@klamm/base/env'
-import { DecodeError, FrameReader, Produce } from '@klamm/protocol'
+import { AlterJobs, ClaimJobs, DecodeError, FrameReader, Produce } from '@klamm/protocol'
 import {
   freeRequestBytesPerConnection,
   maxPeerRequestBytesInFlight,
@@ -31,12 +31,19 @@ import type { RequestTurns } from './request-turns.ts'
 import type { ResponseMemory } from './response-memory.ts'
 import { ResponseQueue } from './response-queue.ts'
 
+/** Other requests leave parts of their frames in the broker's state, and are rarely large. */
+const borrowedKeys: readonly number[] = [Produce.key, AlterJobs.key, ClaimJobs.key]
+
+export function apiKeyOf(frame: Uint8Array): number {
+  return frame.byteLength < 2 ? -1 : ((frame[0] ?? 0) << 8) | (frame[1] ?? 0)
+}
+
 /** Chunks ready for the socket, length prefix included; undefined when nothing is to be sent. */
 export type ResponseChunks = readonly Uint8Array[] | undefined
 
 /**
- * Handles one request frame. If the promise rejects, the connection is closed. A Produce frame is
- * only borrowed. The response may have bytes that `owner` has retained.
+ * Handles one request frame. If the promise rejects, the connection is closed. The frames of
+ * `borrowedKeys` are only borrowed. The response may have bytes that `owner` has retained.
  */
 export type Answer = (
   connection: Connection,
@@ -398,8 +405,7 @@ export class Connection {
     this.#requestsInFlight += 1
     this.#newestRequest = times
     this.#requestBytesInFlight += frame.byteLength
-    // Other requests leave parts of their frames in the broker's state, and are rarely large.
-    if (isToken || frame[0] !== 0 || frame[1] !== Produce.key) keep(frame)
+    if (isToken || !borrowedKeys.includes(apiKeyOf(frame))) keep(frame)
     const owner = new BufferOwner()
     const answered = answer(this, frame, owner)
     meter.returned(times)

@@ -1,5 +1,6 @@
 // How the read paths reach the records of a tiered partition that only the object store has.
 
+import type { BufferOwner } from '@klamm/base'
 import type { BatchInfo } from '../storage/segments/store-api.ts'
 
 export interface RemoteBatch extends BatchInfo {
@@ -20,6 +21,7 @@ export interface RemoteLog {
   /**
    * The block with `offset`, if it is in memory. Otherwise starts to load it, and wakes the
    * partition's consumers afterwards. `unreadable` means that its object is missing or corrupt.
+   * The block's bytes are only borrowed.
    */
   blockAt(offset: number): RemoteBlock | 'loading' | 'unreadable'
   /** The first block that ends after `offset` and may have a timestamp of at least `timestamp`. */
@@ -55,6 +57,7 @@ export function readRemote(
   maxBytes: number,
   to: number,
   minOneBatch: boolean,
+  owner: BufferOwner,
 ): RemoteRead | 'unreadable' {
   const chunks: Uint8Array[] = []
   const batches: RemoteBatch[] = []
@@ -72,7 +75,10 @@ export function readRemote(
       sizeBytes += batch.sizeInBytes
       batches.push(batch)
     }
-    if (start >= 0) chunks.push(block.bytes.subarray(start, end))
+    if (start >= 0) {
+      owner.retain(block.bytes)
+      chunks.push(block.bytes.subarray(start, end))
+    }
     offset = block.to
   }
   return { chunks, sizeBytes, batches }

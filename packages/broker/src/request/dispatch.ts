@@ -21,7 +21,7 @@ import {
   type ResponseOf,
   ShareFetch,
 } from '@klamm/protocol'
-import type { Connection, ResponseChunks } from '../network/connection.ts'
+import { apiKeyOf, type Connection, type ResponseChunks } from '../network/connection.ts'
 import type { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
 import { type AuditEvent, isAudited, itemsOf } from '../security/audit/audit-events.ts'
 import { type Access, unrestricted } from '../security/authorization/access.ts'
@@ -545,8 +545,4 @@ function isVersionServed(handler: Handler<never>, version: number): boolean {
 function keptClientId({ clientId }: RequestHeader): string {
   const isLong = clientId !== null && clientId.length > maxMatchedClientIdLength
   return isLong ? '?'.repeat(maxMatchedClientIdLength + 1) : (clientId ?? '')
-}
-
-function apiKeyOf(frame: Uint8Array): number {
-  return frame.byteLength < 2 ? -1 : ((frame[0] ?? 0) << 8) | (frame[1] ?? 0)
 }

@@ -1,6 +1,7 @@
 // Handles the fetch part of one ShareFetch request: acquires records from the session's partitions
 // within the request's limits, and waits if there are none.
 
+import type { BufferOwner } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol'
 import type { ReadMemory } from '../fetch/fetch-types.ts'
@@ -71,6 +72,8 @@ export interface ShareFetchOptions extends PartitionAccess {
   readonly member: Member
   readonly limits: ShareFetchLimits
   readonly memory: ReadMemory
+  /** Retains the records of the response. */
+  readonly owner: BufferOwner | undefined
   /** Aborts when the request's connection closes. */
   readonly signal: AbortSignal
 }
@@ -260,7 +263,7 @@ export class ShareFetch {
     nowMs: number,
     fetched: FetchedPartition[],
   ): number {
-    const { member, limits, memory } = this.#options
+    const { member, limits, memory, owner } = this.#options
     const maxBytes = Math.min(limits.maxBytes, availableBytes)
     let [records, bytes, retryMs] = [0, 0, this.#deadlineMs]
     for (const { partition, share } of ready) {
@@ -277,13 +280,14 @@ export class ShareFetch {
       // partition, lower-priority records would overtake those records.
       if (share.group.priorities !== undefined && share.renewLeaseIfNeeded(nowMs) !== undefined)
         break
-      const result = share.acquire(member.session.memberId, {
+      const rest = {
         maxRecords: Math.min(limits.maxRecords - records, allowed),
         isExact: limits.isExact || limit !== undefined,
         maxBytes: maxBytes - bytes,
         atLeastOneBatch: records === 0,
         maxSuspicion: limits.maxSuspicion,
-      })
+      }
+      const result = share.acquire(member.session.memberId, rest, owner)
       share.group.priorities?.recordFetch(topicName, result?.recordCount ?? 0)
       if (result === undefined) continue
       limit?.limiter.delivered(result.recordCount, limit.rate, nowMs)
@@ -297,7 +301,7 @@ export class ShareFetch {
 
   /** Like `#acquire`, for job stores, which apply rate limits and priorities themselves. */
   #claim(stores: ReadyStore[], nowMs: number, fetched: FetchedPartition[]): number {
-    const { member, limits, memory } = this.#options
+    const { member, limits, memory, owner } = this.#options
     if (stores.length === 0) return this.#deadlineMs
     let [maxRecords, maxBytes] = [limits.maxRecords, limits.maxBytes]
     const count = (result: FetchedPartition['result']): void => {
@@ -319,7 +323,7 @@ export class ShareFetch {
       if (store === undefined || maxRecords <= 0 || maxBytes <= 0) continue
       this.#parkedAt.add(store)
       const rest = { ...limits, maxRecords, maxBytes, atLeastOneBatch: true, isDefault }
-      const result = store.acquire(member.session.memberId, member.client, rest)
+      const result = store.acquire(member.session.memberId, member.client, rest, owner)
       if (result === undefined) continue
       count(result)
       memory.read(result.sizeInBytes)

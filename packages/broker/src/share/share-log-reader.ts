@@ -1,6 +1,7 @@
 // Reads a partition's log on behalf of a share group. The reader can list batches, look up single
 // records and collect the bytes for a ShareFetch response. Do not keep a reader across an `await`.
 
+import { type BufferOwner, giveTo } from '@klamm/base'
 import {
   crc32c,
   headerInteger,
@@ -104,12 +105,12 @@ export class ShareLogReader implements ShareLog {
    * Returns the bytes of the acquired records, for the ShareFetch response. Some records are
    * missing from the result if the replica went offline during the read.
    */
-  chunks(batches: readonly PlannedBatch[]): Uint8Array[] {
+  chunks(batches: readonly PlannedBatch[], owner?: BufferOwner): Uint8Array[] {
     const chunks: Uint8Array[] = []
     // Consecutive whole batches are read together.
     let [from, to] = [0, 0]
     const readRun = (): void => {
-      for (const chunk of from < to ? this.#read(from, to) : []) chunks.push(chunk)
+      for (const chunk of from < to ? this.#read(from, to, owner) : []) chunks.push(chunk)
       from = to
     }
     for (const planned of batches) {
@@ -162,17 +163,18 @@ export class ShareLogReader implements ShareLog {
     return typeof block === 'object' ? block : undefined
   }
 
-  #read(from: number, to: number): readonly Uint8Array[] {
+  #read(from: number, to: number, owner?: BufferOwner): readonly Uint8Array[] {
     const partition = this.#partition
     // An earlier read may have found corruption, which closes the log.
     if (partition.leader === undefined) return []
     const first = Math.max(from, this.startOffset)
     const block = first < this.localStartOffset ? this.#blockAt(first) : undefined
     if (block !== undefined) {
+      giveTo(owner, block.bytes)
       return [...batchesOf(block, first, to)].map(({ position, sizeInBytes }) => {
         return block.bytes.subarray(position, position + sizeInBytes)
       })
     }
-    return partition.read(first, Number.MAX_SAFE_INTEGER, to, true)?.chunks ?? []
+    return partition.read(first, Number.MAX_SAFE_INTEGER, to, true, owner)?.chunks ?? []
   }
 }

@@ -3,7 +3,7 @@
 // waiting fetches, oldest first. If the topic config `klamm.queue.group` names the group, this
 // class also deletes acknowledged and archived records from the log.
 
-import { totalBytes } from '@klamm/base'
+import { type BufferOwner, totalBytes } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
@@ -151,7 +151,11 @@ export class SharePartition {
   }
 
   /** Undefined if there is nothing to deliver now. */
-  acquire(member: string, limits: AcquireLimits): DeliveredRecords | undefined {
+  acquire(
+    member: string,
+    limits: AcquireLimits,
+    owner?: BufferOwner,
+  ): DeliveredRecords | undefined {
     const { state } = this.store
     const inputs = this.#inputs()
     this.#usedMs = inputs.nowMs
@@ -175,7 +179,7 @@ export class SharePartition {
     this.#isExhausted = acquired.length === 0 && limits.atLeastOneBatch && !plan.hasWithheld
     if (acquired.length === 0) return undefined
     this.#countMemory()
-    const chunks = inputs.log.chunks(plan.batches)
+    const chunks = inputs.log.chunks(plan.batches, owner)
     // If the read found corruption, this share partition is now closed and `chunks` lacks some of
     // the acquired records. Send nothing in that case. A client that finds no record at an acquired
     // offset acknowledges the offset as a gap. The broker would then never deliver that record

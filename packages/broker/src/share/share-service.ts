@@ -27,6 +27,7 @@ import {
   type PartitionError,
   ShareFetch,
   type ShareFetchLimits,
+  type ShareFetchOptions,
 } from './share-fetch.ts'
 import { configOfGroup } from './share-group.ts'
 import { notLoadedError } from './share-partition.ts'
@@ -51,6 +52,7 @@ export interface ShareRequest extends PartitionAccess {
     readonly forgotten: readonly TopicPartition[]
     readonly limits: ShareFetchLimits
     readonly memory: ReadMemory
+    readonly owner: ShareFetchOptions['owner']
   }
   /** Identifies the connection, and aborts when it closes. */
   readonly signal: AbortSignal
@@ -113,8 +115,8 @@ export class ShareService {
     if (fetch !== undefined && fetch.limits.maxRecords > 0) {
       const limits = hasAcknowledgements(request) ? { ...fetch.limits, maxWaitMs: 0 } : fetch.limits
       const { lookup, mayRead, injectedError } = request
-      const { memory } = fetch
-      const options = { member, limits, memory, lookup, mayRead, injectedError, signal }
+      const { memory, owner } = fetch
+      const options = { member, limits, memory, owner, lookup, mayRead, injectedError, signal }
       fetched = await new ShareFetch({ ...options, partitions: this.#partitions }).run()
       if (fetched.some(({ result }) => 'isCommitted' in result)) fetched = await committed(fetched)
     }

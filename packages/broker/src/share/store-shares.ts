@@ -1,6 +1,7 @@
 // What share sessions need of job stores. The group that `klamm.queue.group` names has no share
 // partitions on a store: its members claim the store's jobs.
 
+import type { BufferOwner } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol'
 import type { MetadataImage } from '../metadata/index.ts'
 import { storeRoleOf } from '../metadata/store-topics.ts'
@@ -47,7 +48,12 @@ export interface ClaimLimits extends AcquireLimits {
 export interface StoreShare {
   /** The callbacks of waiting fetches, oldest first. */
   readonly parked: Set<() => void>
-  acquire(member: string, client: ShareClient, limits: ClaimLimits): ClaimedRecords | undefined
+  acquire(
+    member: string,
+    client: ShareClient,
+    limits: ClaimLimits,
+    owner: BufferOwner | undefined,
+  ): ClaimedRecords | undefined
   /** When this session last got jobs that it has not acknowledged, in monotonic time. */
   busySinceMs(member: string, client: ShareClient): number | undefined
   acknowledge(

@@ -1,6 +1,6 @@
 // Loads the blocks of one partition's tier. It exists only while the partition is being read.
 
-import { assert } from '@klamm/base'
+import { assert, type BufferPool, keep, release } from '@klamm/base'
 import { ObjectStoreError, type TaskScope } from '@klamm/base/env'
 import type { Extent } from '../backup/core/catalogue.ts'
 import type { History } from '../backup/history.ts'
@@ -15,6 +15,7 @@ import { TierUnavailable } from './tier-requests.ts'
 export interface TierReaderOptions {
   readonly partition: Partition
   readonly cache: BlockCache
+  readonly buffers: BufferPool | undefined
   readonly scope: TaskScope
   readonly describe: () => Promise<ExtentTree>
   /** Lets other work run. */
@@ -46,6 +47,8 @@ export class TierReader {
   /** Where the batches are, as the controller has last described it. It is in the cache too. */
   #tree: (Cached & { readonly tree: ExtentTree }) | undefined
   #describing: Promise<ExtentTree> | undefined
+  /** The calls of `loadByTime` that wait for a block, which may be evicted before they get it. */
+  #lookupCount = 0
   #isClosed = false
 
   constructor(options: TierReaderOptions) {
@@ -58,12 +61,14 @@ export class TierReader {
     assert(!this.#isClosed, 'a reader must leave the count of readers only once')
     this.#isClosed = true
     cache.readerCount -= 1
-    for (const block of this.#blocks.values()) cache.remove(block)
-    this.#blocks.clear()
+    for (const block of this.#blocks.values()) {
+      cache.remove(block)
+      block.evict()
+    }
     this.#dropTree()
   }
 
-  /** Undefined unless the block with `offset` is in memory. */
+  /** Undefined unless the block with `offset` is in memory. Its bytes are only borrowed. */
   find(offset: number): RemoteBlock | undefined {
     const { cache, scope } = this.#options
     const blocks = [...this.#blocks.values()]
@@ -76,8 +81,8 @@ export class TierReader {
     return block
   }
 
-  load(offset: number): Promise<RemoteBlock> {
-    return this.#withTree(offset + 1, async tree => {
+  async load(offset: number): Promise<void> {
+    await this.#withTree(offset + 1, async tree => {
       return this.#load(tree.history, await this.#extentAt(tree, offset))
     })
   }
@@ -85,7 +90,15 @@ export class TierReader {
   loadByTime(timestamp: number, offset: number): Promise<RemoteBlock | undefined> {
     return this.#withTree(this.#options.partition.log.logStartOffset, async tree => {
       const { value } = await tree.leaves(offset, each => each.maxTimestamp >= timestamp).next()
-      return value && this.#load(tree.history, value)
+      if (value === undefined) return undefined
+      this.#lookupCount += 1
+      try {
+        const block = await this.#load(tree.history, value)
+        keep(block.bytes)
+        return block
+      } finally {
+        this.#lookupCount -= 1
+      }
     })
   }
 
@@ -135,6 +148,8 @@ export class TierReader {
 
   async #readAhead(offset: number): Promise<void> {
     const { cache, scope } = this.#options
+    // Using the cache could evict the block that `find` is about to return.
+    await Promise.resolve()
     if (this.#tree === undefined) return
     const { tree } = this.#tree
     cache.use(this.#tree)
@@ -161,7 +176,11 @@ export class TierReader {
         const block = await this.#download(history, extent)
         await this.#outcomes.flag(block.batches, block.to, this.#batchesFrom(block.to))
         block.hasFlags = true
-        return this.#keep(extent, block)
+        this.#keep(extent, block)
+        // From here on, an eviction is final. A part of a buffer may share it with other data.
+        const { bytes } = block
+        if (bytes.length === bytes.buffer.byteLength) this.#options.buffers?.adopt(bytes)
+        return block
       }),
     )
   }
@@ -174,7 +193,11 @@ export class TierReader {
       const bytes = await history.read(extent, this.#options.scope.signal)
       const batches = batchesIn(bytes, to)
       const costBytes = bytes.length + overheadBytes.block + batches.length * overheadBytes.batch
-      const evict = (): void => void this.#blocks.delete(key)
+      const evict = (): void => {
+        this.#blocks.delete(key)
+        if (this.#lookupCount > 0) keep(bytes)
+        else release(bytes)
+      }
       const block = { from, to, bytes, batches, costBytes, evict }
       return this.#keep(extent, { ...block, hasFlags: false, hasReadAhead: false })
     }
@@ -186,6 +209,7 @@ export class TierReader {
     this.#checkOpen()
     const other = this.#blocks.get(keyOf(extent))
     if (other !== undefined) cache.remove(other)
+    if (other !== block) other?.evict()
     cache.use(block)
     this.#blocks.set(keyOf(extent), block)
     return block

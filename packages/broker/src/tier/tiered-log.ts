@@ -1,5 +1,6 @@
 // The remote part of one tiered partition, for as long as this broker leads it in one epoch.
 
+import type { BufferPool } from '@klamm/base'
 import {
   type Clock,
   Deadline,
@@ -25,6 +26,7 @@ export interface TierContext {
   readonly store: ObjectStore | undefined
   readonly requests: TierRequests
   readonly cache: BlockCache
+  readonly buffers: BufferPool | undefined
   readonly scope: TaskScope
   readonly warn: (partition: Partition, problem: string) => void
   /** Lookups fail at once before this monotonic time, so that a request waits only for one. */
@@ -112,11 +114,12 @@ export class TieredLog implements RemoteLog {
   }
 
   #open(): TierReader {
-    const { clock, cache, scope } = this.#context
+    const { clock, cache, buffers, scope } = this.#context
     this.#readMs = clock.monotonicMs()
     this.#reader ??= new TierReader({
       partition: this.partition,
       cache,
+      buffers,
       scope,
       describe: async () => (await this.#describe()).tree,
       pause: () => clock.sleep(1, scope.signal),

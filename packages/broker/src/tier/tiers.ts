@@ -20,6 +20,7 @@ export interface TiersOptions extends TierRequestsOptions {
   readonly log: Logger
   readonly store: ObjectStore | undefined
   readonly cacheBytes: number
+  readonly buffers: TierContext['buffers']
   /** Called when this broker first leads a tiered partition, and so needs `cacheBytes`. */
   readonly onFirstUse: () => void
   /** The time between restore points. */
@@ -52,6 +53,7 @@ export class Tiers implements AsyncDisposable {
       store,
       requests: new TierRequests(options),
       cache: new BlockCache(options.cacheBytes),
+      buffers: options.buffers,
       scope: new TaskScope((_task, error) => options.onFailure(error)),
       warn: ({ topicName: topic, partitionIndex: partition }, problem) =>
         warnings.log(suppressed => {

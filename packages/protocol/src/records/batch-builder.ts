@@ -2,7 +2,7 @@
 // and writes the header. Input is trusted; an invalid value is a bug in the caller.
 
 import { Buffer } from 'node:buffer'
-import { assert } from '@klamm/base'
+import { assert, type BufferPool, release } from '@klamm/base'
 import {
   batchAttribute,
   batchField,
@@ -40,6 +40,13 @@ export interface BatchOptions {
   readonly isControl?: boolean | undefined
 }
 
+export interface BuilderOptions {
+  /** The initial capacity; the buffer grows as needed. */
+  readonly initialBytes?: number
+  /** A broker's pool. The caller must then call `build`, and release the batch. */
+  readonly buffers?: BufferPool | undefined
+}
+
 const maxInt32 = 0x7fffffff
 const released = Buffer.alloc(0)
 
@@ -48,16 +55,16 @@ const released = Buffer.alloc(0)
  * `#offset`, with offset deltas 0, 1, 2….
  */
 export class BatchBuilder {
+  readonly #buffers: BufferPool | undefined
   #block: Buffer
   #offset: number = batchHeaderBytes
   #recordCount = 0
   #baseTimestamp = -1
   #maxTimestamp = -1
 
-  /** `initialBytes` is the initial capacity; the buffer grows as needed. */
-  constructor(options: { readonly initialBytes?: number } = {}) {
-    const { initialBytes = 1024 } = options
-    this.#block = takeBlock(Math.max(initialBytes, batchHeaderBytes))
+  constructor({ initialBytes = 1024, buffers }: BuilderOptions = {}) {
+    this.#buffers = buffers
+    this.#block = this.#takeBlock(Math.max(initialBytes, batchHeaderBytes))
   }
 
   get recordCount(): number {
@@ -119,8 +126,7 @@ export class BatchBuilder {
     let batch = this.#block.subarray(0, this.#offset)
     if (compression !== 'none') {
       batch = withBody(compression, batch.subarray(batchHeaderBytes))
-      releaseBlock(this.#block)
-      this.#block = released
+      this.#replaceBlock(released)
     }
     putInt64(batch, options.baseOffset ?? 0, batchField.baseOffset)
     batch.writeInt32BE(batch.length - batchPrefixBytes, batchField.batchLength)
@@ -143,9 +149,19 @@ export class BatchBuilder {
     assert(needed <= maxInt32, 'a batch must be smaller than 2 GiB')
     const growth = this.growthFor(byteLength)
     if (growth === 0) return
-    const block = takeBlock(this.#block.length + growth)
+    const block = this.#takeBlock(this.#block.length + growth)
     block.set(this.#block.subarray(0, this.#offset))
-    releaseBlock(this.#block)
+    this.#replaceBlock(block)
+  }
+
+  #takeBlock(byteLength: number): Buffer {
+    if (this.#buffers?.reuses(byteLength) !== true) return takeBlock(byteLength)
+    return Buffer.from(this.#buffers.take(byteLength).buffer, 0, byteLength)
+  }
+
+  #replaceBlock(block: Buffer): void {
+    if (this.#buffers === undefined) releaseBlock(this.#block)
+    else release(this.#block)
     this.#block = block
   }
 }

@@ -2,7 +2,7 @@
 // jobs. A new job reaches a waiting request in the commit that adds it, and so may the
 // confirmation of the worker's last outcomes.
 
-import { assert, present } from '@klamm/base'
+import { assert, type BufferOwner, present } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type {
@@ -22,10 +22,13 @@ import { kinds } from '../state/keys.ts'
 import { isShareMember, type Worker } from '../state/workers.ts'
 import { agreesOnClaims, isUnawaited, OutcomeDelay } from './core/outcome-delay.ts'
 import type { SharedCommits } from './core/shared-commits.ts'
+import { retainData } from './logged-data.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
 /** An outcome that is invalid has been replaced by its refusal, with its claim if it names one. */
 export interface ClaimRequest extends Omit<ClaimJobsBody, 'outcomes'> {
+  /** Retains the data of the jobs in the result. */
+  readonly owner: BufferOwner | undefined
   readonly outcomes: readonly (JobOutcome | (JobRefusal & { readonly claim?: Claim | undefined }))[]
 }
 
@@ -45,6 +48,7 @@ interface Waiting {
   readonly resolve: (jobs: readonly ClaimedJob[]) => void
   readonly timer: Timer
   readonly hasOutcomes: boolean
+  readonly owner: ClaimRequest['owner']
 }
 
 /** Outcomes that the next change applies, as if their request arrived just before it. */
@@ -104,7 +108,7 @@ export class ClaimRequests implements LeaderPart {
       const waiting = this.#wait(
         worker,
         worker.claims.size > 0 ? Math.min(waitMs, lockMs / 2) : waitMs,
-        delayed !== undefined,
+        { hasOutcomes: delayed !== undefined, owner: request.owner },
       )
       jobs = await waiting
       if (jobs.length === 0 && delayed === undefined) mark = leader.mark
@@ -141,7 +145,7 @@ export class ClaimRequests implements LeaderPart {
     const { store } = this.#leader
     for (const worker of demotedLast(store, this.#waiting.keys(), ({ id }) => id)) {
       if (!hasClaimable(store) && store.meta.held === undefined) break
-      const jobs = this.#claim(worker)
+      const jobs = this.#claim(worker, this.#waiting.get(worker)?.owner)
       if (jobs.length === 0) continue
       this.#delay.started(store.monotonicMs, this.#wasBusy)
       this.#extend(worker)
@@ -200,12 +204,13 @@ export class ClaimRequests implements LeaderPart {
     for (const worker of this.#connections.keys()) this.#disconnect(worker)
   }
 
-  #claim(worker: Worker): ClaimedJob[] {
+  #claim(worker: Worker, owner: ClaimRequest['owner']): ClaimedJob[] {
     const { store } = this.#leader
     // The other workers may never come for the jobs that are left to them.
     if (leftToOthers(store, worker) > 0) this.#leader.callAt(store.monotonicMs + nextRequestMs)
     const { declined } = worker
     const jobs = claimJobs(store, worker)
+    retainData(jobs, owner)
     if (jobs.length === 0 && worker.declined > declined) {
       this.#leader.spill()
       this.#leader.callAt(store.monotonicMs + declinePauseMs)
@@ -291,7 +296,7 @@ export class ClaimRequests implements LeaderPart {
     }
     if (request.leaves !== true) {
       const skipped = worker.wantsSkipped ? takeSkipped(store, worker) : undefined
-      return { outcomes, jobs: this.#claim(worker), skipped }
+      return { outcomes, jobs: this.#claim(worker, request.owner), skipped }
     }
     // It stays until its lease ends, so that a request which this one has overtaken does nothing.
     worker.capacity = 0
@@ -347,7 +352,11 @@ export class ClaimRequests implements LeaderPart {
     this.#connections.delete(worker)
   }
 
-  #wait(worker: Worker, waitMs: number, hasOutcomes: boolean): Promise<readonly ClaimedJob[]> {
+  #wait(
+    worker: Worker,
+    waitMs: number,
+    request: Pick<Waiting, 'hasOutcomes' | 'owner'>,
+  ): Promise<readonly ClaimedJob[]> {
     assert(!this.#waiting.has(worker), 'a request must end the wait of the one before it')
     if (worker.isDisconnected) return Promise.resolve([])
     return new Promise(resolve => {
@@ -358,7 +367,12 @@ export class ClaimRequests implements LeaderPart {
           worker.expiresMs = clock.monotonicMs() + store.rules.lockMs
         this.#answer(worker)
       })
-      this.#waiting.set(worker, { resolve, timer, hasOutcomes })
+      this.#waiting.set(worker, {
+        resolve,
+        timer,
+        hasOutcomes: request.hasOutcomes,
+        owner: request.owner,
+      })
     })
   }
 

@@ -1,7 +1,7 @@
 // Reads what Kafka producers have appended to a store's partition, and makes jobs of it. The
 // records of a transaction become jobs at its commit marker, so an open one delays no other job.
 
-import { assert } from '@klamm/base'
+import { assert, BufferOwner } from '@klamm/base'
 import {
   isControlBatch,
   isTransactionalBatch,
@@ -89,7 +89,8 @@ function endTransaction(
 
 /** Adds the records of one batch from `fromOffset` on. Returns the next offset if some are left. */
 function addRecords(store: Store, partition: Partition, fromOffset: number): number | undefined {
-  const [batch] = batchesFrom(partition, fromOffset, 0)
+  using owner = new BufferOwner()
+  const [batch] = batchesFrom(partition, fromOffset, 0, undefined, owner)
   if (batch === undefined) return undefined
   const header = readBatchHeader(batch)
   const add = (record: ProducedRecord): void => {

@@ -2,6 +2,7 @@
 // ordinary record, so that plain consumers of the queue's topic see it. Data that rows refer to is
 // in that record if it can be, and otherwise in a control batch, which consumers skip.
 
+import type { BufferPool } from '@klamm/base'
 import {
   BatchBuilder,
   type BatchHeader,
@@ -31,10 +32,14 @@ export function isOwnBatch(header: Pick<BatchHeader, 'baseSequence' | 'producerI
 }
 
 /**
- * Returns the batches that the commit must append at `offset`, before its rows. Writes the rows
- * that refer to them.
+ * Returns the batches that the commit must append at `offset`, before its rows, and then release.
+ * Writes the rows that refer to them.
  */
-export function takeRecordBatches(store: Store, offset: number): Uint8Array[] {
+export function takeRecordBatches(
+  store: Store,
+  offset: number,
+  buffers: BufferPool | undefined,
+): Uint8Array[] {
   const { newRecords, unloggedPayloads, nowMs } = store
   const maxBytes = maxBatchBytes[unloggedPayloads.size > 0 ? 'referenced' : 'other']
   let next = offset
@@ -49,8 +54,8 @@ export function takeRecordBatches(store: Store, offset: number): Uint8Array[] {
     return { key: dataKey, value: bytesOf(data), timestamp: nowMs }
   })
   return [
-    ...batchesOf(ordinary, maxBytes, { baseSequence: ownSequence }),
-    ...batchesOf(hidden, maxBytes, { baseSequence: dataSequence, isControl: true }),
+    ...batchesOf(ordinary, maxBytes, buffers, { baseSequence: ownSequence }),
+    ...batchesOf(hidden, maxBytes, buffers, { baseSequence: dataSequence, isControl: true }),
   ]
 }
 
@@ -67,13 +72,14 @@ export function recordOf(
 function batchesOf(
   records: readonly NewRecord[],
   maxBytes: number,
+  buffers: BufferPool | undefined,
   options: BatchOptions,
 ): Uint8Array[] {
   const builders: BatchBuilder[] = []
   for (const record of records) {
     const last = builders.at(-1)
     if (last === undefined || last.sizeInBytes + last.sizeOf(record) > maxBytes)
-      builders.push(new BatchBuilder())
+      builders.push(new BatchBuilder({ buffers }))
     builders.at(-1)?.append(record)
   }
   return builders.map(builder => builder.build(options))

@@ -1,8 +1,9 @@
 // Reads the data of jobs from the records that their rows refer to.
 
+import { BufferOwner, giveTo } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
-import { jobDataOf, openRecords, readBatchHeader } from '@klamm/protocol'
-import type { JobData } from '@klamm/protocol/jobs'
+import { isJobBytes, jobDataOf, openRecords, readBatchHeader } from '@klamm/protocol'
+import type { ClaimedJob, JobData } from '@klamm/protocol/jobs'
 import { batchesFrom } from '../../log-index/log-batches.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { isDataBatch } from '../table/state-batches.ts'
@@ -10,8 +11,18 @@ import { isOwnBatch } from './job-records.ts'
 
 const none: readonly (Uint8Array | null)[] = []
 
+/** A search can read much more in one step. The rest is left to the garbage collector. */
+const maxHeldBytes = 16 * 1024 * 1024
+
+/** Call in the change that has claimed the jobs, to use their data after it. */
+export function retainData(jobs: readonly ClaimedJob[], owner: BufferOwner | undefined): void {
+  for (const { data } of jobs) if (isJobBytes(data)) giveTo(owner, data.bytes)
+}
+
 export class LoggedData {
   readonly #partition: Partition
+  readonly #owner = new BufferOwner()
+  #readBytes = 0
   /** The values of the batch that was read last. Jobs mostly start in the log's order. */
   #values = none
   #baseOffset = 0
@@ -21,6 +32,8 @@ export class LoggedData {
   }
 
   /**
+   * The result is valid until `release`.
+   *
    * Throws StorageError if the log has no such record, which has the table built again. That drops
    * the jobs whose data is before the log's start. A gap within the log is damage of the replica.
    */
@@ -28,15 +41,19 @@ export class LoggedData {
     return jobDataOf(this.#values[offset - this.#baseOffset] ?? this.#read(offset))
   }
 
-  /** Frees the memory. */
-  forget(): void {
+  /** Gives back the buffers of all data that has been read. */
+  release(): void {
     this.#values = none
+    this.#readBytes = 0
+    this.#owner[Symbol.dispose]()
   }
 
   #read(offset: number): Uint8Array {
     const { log, key } = this.#partition
     const isInLog = offset >= log.logStartOffset && offset < log.logEndOffset
-    const [batch] = isInLog ? batchesFrom(this.#partition, offset, 0) : []
+    const owner = this.#readBytes < maxHeldBytes ? this.#owner : undefined
+    const [batch] = isInLog ? batchesFrom(this.#partition, offset, 0, undefined, owner) : []
+    this.#readBytes += batch?.length ?? 0
     const header = batch && readBatchHeader(batch)
     const values: (Uint8Array | null)[] = []
     if (batch && header && (isOwnBatch(header) || isDataBatch(header))) {

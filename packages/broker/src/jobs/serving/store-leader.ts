@@ -2,7 +2,7 @@
 // the same tick, and tells when a response may leave.
 
 import { Buffer } from 'node:buffer'
-import { assert, type Random } from '@klamm/base'
+import { assert, type BufferPool, type Random, release } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { type ErrorName, isControlBatch, KafkaError, patchBatchStart } from '@klamm/protocol'
 import { type JobRefusal, mayNotBeCommitted } from '@klamm/protocol/jobs'
@@ -35,6 +35,7 @@ export interface LeaderOptions {
   /** Whether the disk is too full for new jobs, but has room to log the rows again. */
   readonly isSpaceWanted: () => boolean
   readonly clock: Clock
+  readonly buffers: BufferPool | undefined
   readonly pacer: Pacer
   readonly sharedCommits: SharedCommits
   readonly random: Random
@@ -80,6 +81,7 @@ export class StoreLeader {
   readonly store: Store
   readonly partition: Partition
   readonly clock: Clock
+  readonly buffers: BufferPool | undefined
   readonly parts: LeaderPart[] = []
   readonly #options: LeaderOptions
   readonly #leader: PartitionLeader
@@ -98,6 +100,7 @@ export class StoreLeader {
     assert(table.isCurrent, 'a leader must start with a table that reflects its whole log')
     this.partition = partition
     this.clock = clock
+    this.buffers = options.buffers
     this.#options = options
     this.#leader = leader
     this.#data = new LoggedData(partition)
@@ -233,7 +236,10 @@ export class StoreLeader {
     return result
   }
 
-  /** Runs `work`, which must change no row. Throws KafkaError if the store has failed. */
+  /**
+   * Runs `work`, which must change no row. The data of jobs that it reads is only borrowed. Throws
+   * KafkaError if the store has failed.
+   */
   view<T>(work: (store: Store) => T): T {
     if (!this.isLeading) throw notLeading()
     try {
@@ -243,7 +249,9 @@ export class StoreLeader {
       if (this.isLeading) this.#options.onError(error)
       throw notLeading()
     } finally {
-      this.#data.forget()
+      // Data that is logged again is needed until its commit, which can follow this view.
+      const { newRecords, unloggedPayloads } = this.store
+      if (this.#isClosed || newRecords.length + unloggedPayloads.size === 0) this.#data.release()
     }
   }
 
@@ -332,6 +340,7 @@ export class StoreLeader {
     this.#isClosed = true
     this.#timer?.timer.cancel()
     for (const part of this.parts) part.close()
+    this.#data.release()
   }
 
   #requestTurn(): void {
@@ -363,7 +372,7 @@ export class StoreLeader {
   }
 
   #commit(): void {
-    const { store, partition } = this
+    const { store, partition, buffers } = this
     const { rows, meta, newRecords, unloggedPayloads, nowMs } = store
     const { log } = partition
     saveGroups(store)
@@ -374,14 +383,15 @@ export class StoreLeader {
       const header = patchBatchStart(batch, log.logEndOffset, this.#leader.leaderEpoch)
       log.append(batch, header)
       partition.traffic.appended(isControlBatch(header) ? 0 : header.recordCount, batch.byteLength)
+      release(batch)
     }
     // The records come first. If a leader change keeps only them, the client adds the jobs again.
     if (newRecords.length + unloggedPayloads.size > 0)
-      takeRecordBatches(store, log.logEndOffset).forEach(append)
+      takeRecordBatches(store, log.logEndOffset, buffers).forEach(append)
     if (isTakenIn) skipOwnBatches(store, log.logEndOffset + 1)
     recordTime(store)
     saveMeta(store)
-    append(stateBatch(rows.takeChanges(), nowMs))
+    append(stateBatch(rows.takeChanges(), nowMs, buffers))
     this.#commitCount += 1
     this.#options.table.logged()
     partition.leaderAppended(this.#leader)

@@ -1,6 +1,6 @@
 // Builds the records in which a share consumer gets its jobs.
 
-import { totalBytes } from '@klamm/base'
+import { type BufferPool, totalBytes } from '@klamm/base'
 import { BatchBuilder, type RecordHeader, textHeader } from '@klamm/protocol'
 import { addedHeader, type ClaimedJob } from '@klamm/protocol/jobs'
 import { type Suspicion, suspicions } from '@klamm/protocol/suspicion'
@@ -13,11 +13,15 @@ import type { Store } from '../state/store.ts'
 
 const versionHeader = 'klamm.job.version'
 
-/** One batch for each run of consecutive numbers, in ascending order, as clients expect. */
+/**
+ * One batch for each run of consecutive numbers, in ascending order, as clients expect. The caller
+ * must release the chunks.
+ */
 export function recordsOf(
   store: Store,
   jobs: readonly ClaimedJob[],
   isKlamm: boolean,
+  buffers: BufferPool | undefined,
 ): DeliveredRecords {
   const batches: { readonly baseOffset: number; readonly builder: BatchBuilder }[] = []
   const acquired: AcquiredRecords[] = []
@@ -25,7 +29,7 @@ export function recordsOf(
     const [offset] = job.claim
     const last = acquired.at(-1)
     const follows = last?.lastOffset === offset - 1
-    if (!follows) batches.push({ baseOffset: offset, builder: new BatchBuilder() })
+    if (!follows) batches.push({ baseOffset: offset, builder: new BatchBuilder({ buffers }) })
     const record = recordOf({ id: job.id, name: job.name, payload: job }, job.timestamp)
     const own = attemptHeaders(store, job, isKlamm)
     // A producer may have copied these headers from another job.

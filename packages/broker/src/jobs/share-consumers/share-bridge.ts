@@ -5,6 +5,7 @@
 // Other clients than Klamm's do not renew a lock while their application works. The leader extends
 // it for as long as the member is in the group (invariant JOB-40).
 
+import { BufferOwner, giveTo, release } from '@klamm/base'
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 import { type Claim, type JobOutcome, jobLimits } from '@klamm/protocol/jobs'
 import type { Acknowledgement, ShareError } from '../../share/core/acknowledgements.ts'
@@ -21,6 +22,7 @@ import type { ForwardingProgress } from '../old-clients/forwarding-progress.ts'
 import { claimJobs, hasClaimable } from '../rules/claiming.ts'
 import { applyOutcome, claimedJob, loseAttempt, reconcile } from '../rules/outcomes.ts'
 import { summaryOf } from '../rules/queries.ts'
+import { retainData } from '../serving/logged-data.ts'
 import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
 import { readJob } from '../state/job.ts'
 import type { Store } from '../state/store.ts'
@@ -96,7 +98,12 @@ export class ShareBridge implements LeaderPart, StoreShare {
     this.#leader = leader
   }
 
-  acquire(memberId: string, client: ShareClient, limits: ClaimLimits): ClaimedRecords | undefined {
+  acquire(
+    memberId: string,
+    client: ShareClient,
+    limits: ClaimLimits,
+    owner: BufferOwner | undefined,
+  ): ClaimedRecords | undefined {
     const leader = this.#leader
     const member = this.#open(memberId, client)
     if (!leader.isReady || !this.#hasReleasedEarlier || leader.writeError() !== undefined) {
@@ -105,6 +112,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
     }
     const { counts } = leader.store.meta
     const waiting = counts.waiting
+    using claimedData = new BufferOwner()
     this.#isAcquiring = true
     const jobs = this.#ifLeading(() =>
       leader.change(store => {
@@ -115,6 +123,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
         worker.capacity = Math.min(jobLimits.capacity, worker.claims.size + size)
         worker.maxSuspicion = limits.maxSuspicion ?? Number.POSITIVE_INFINITY
         const claimed = claimJobs(store, worker, limits.maxBytes, batch?.fits)
+        retainData(claimed, claimedData)
         member.batches?.delivered(
           claimed.map(({ name }) => name),
           store.monotonicMs,
@@ -135,9 +144,13 @@ export class ShareBridge implements LeaderPart, StoreShare {
     if (counts.waiting !== waiting || jobs?.length) this.#wakeParked()
     if (!jobs?.length) return undefined
     const records = this.#ifLeading(() =>
-      leader.view(store => recordsOf(store, jobs, client.isKlamm)),
+      leader.view(store => recordsOf(store, jobs, client.isKlamm, leader.buffers)),
     )
     if (records === undefined) return undefined
+    for (const chunk of records.chunks) {
+      giveTo(owner, chunk)
+      release(chunk)
+    }
     leader.partition.consumed('NONE', records.sizeInBytes, leader.store.monotonicMs)
     const unsent = jobs.map(({ claim }): JobOutcome => ({ claim, is: 'released' }))
     const isCommitted = leader.committed().then(

@@ -1,6 +1,7 @@
 // The batch in which a commit logs its changed rows, and the marks of one with the data of jobs.
 // Both are control batches, which consumers skip.
 
+import type { BufferPool } from '@klamm/base'
 import { BatchBuilder, type BatchHeader, isControlBatch, openRecords } from '@klamm/protocol'
 
 /** The key of a control record: version 0, and Klamm's type 10000. */
@@ -12,8 +13,9 @@ export const dataSequence = -3
 
 type Marks = Pick<BatchHeader, 'attributes' | 'producerId' | 'baseSequence'>
 
-export function stateBatch(value: Uint8Array, wallMs: number): Uint8Array {
-  const builder = new BatchBuilder({ initialBytes: value.length + 100 })
+/** The caller must release the result. */
+export function stateBatch(value: Uint8Array, wallMs: number, buffers?: BufferPool): Uint8Array {
+  const builder = new BatchBuilder({ initialBytes: value.length + 100, buffers })
   builder.append({ key: stateKey, value, timestamp: wallMs })
   return builder.build({ isControl: true })
 }

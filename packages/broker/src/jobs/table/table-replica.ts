@@ -3,6 +3,7 @@
 // the replica only drops what is in memory, and reads the log again from the checkpoint.
 
 import { Buffer } from 'node:buffer'
+import { BufferOwner } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
 import { crc32c, lastOffsetOf, readBatchHeader } from '@klamm/protocol'
 import type {
@@ -158,11 +159,13 @@ export class TableReplica {
     const { runs, bytes, endOffset } = this.#nextRuns(maxBytes)
     const { log } = this.#partition
     let appliedBytes = 0
+    using owner = new BufferOwner()
     for (const run of runs) {
       this.#nextOffset = run.offset
       const request = loadFrom(this.#partition, run.offset, run.bytes)
       const loaded = onLoad && log.loaded(request, onLoad)
-      for (const batch of batchesFrom(this.#partition, run.offset, run.bytes, loaded?.endOffset)) {
+      const batches = batchesFrom(this.#partition, run.offset, run.bytes, loaded?.endOffset, owner)
+      for (const batch of batches) {
         if (appliedBytes > 0 && !log.allowance.mayRead()) return appliedBytes
         const header = readBatchHeader(batch)
         if (isStateBatch(header)) applyChanges(this.#tree, changesIn(batch, header))

@@ -77,6 +77,7 @@ export function createTiers(
     controller: () => later.quorum.controller,
     rounds: () => backups?.rounds,
     cacheBytes,
+    buffers: env.buffers,
     onFirstUse: () => responses.giveUp(cacheBytes),
     uploadIntervalMs: resolvedSettings(options.backup).intervalMs,
     checkIntervalMs: () => numberOf(brokerValue('log.retention.check.interval.ms', layers()) ?? ''),

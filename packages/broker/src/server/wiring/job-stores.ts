@@ -21,6 +21,7 @@ export function createJobStores(
 ): JobStores {
   return new JobStores({
     clock: env.clock,
+    buffers: env.buffers,
     pacer,
     random: env.random.fork('job stores'),
     log: env.log,

@@ -130,7 +130,9 @@ export class S3Client {
     )
     const limits = { idleMs, totalMs, maxResponseBytes: Math.max(maxXmlBytes, maxResponseBytes) }
     try {
-      return await this.#route.exchange({ origin, method, path, headers, body, ...limits }, signal)
+      const freesChunks = maxResponseBytes > 0
+      const request = { origin, method, path, headers, body, freesChunks, ...limits }
+      return await this.#route.exchange(request, signal)
     } catch (error) {
       signal.throwIfAborted()
       const { message, code } = Object(error)
