@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { parseArgs } from 'node:util'
 import { textTable } from '@klamm/base'
-import { collectByAllMemory } from '@klamm/base/collector'
+import { configureOwnProcess } from '@klamm/base/own-process'
 import { medianOf, numberText } from './report.ts'
 import { appendToFile, appendToStore, openBoth, received } from './segment-store.ts'
 
@@ -31,7 +31,7 @@ interface Turn {
 }
 
 // As brokers do: what is measured is theirs.
-collectByAllMemory()
+configureOwnProcess()
 await benchEndurance()
 process.exit()
 

@@ -4,7 +4,7 @@
 
 import { parseArgs } from 'node:util'
 import { textTable } from '@klamm/base'
-import { collectByAllMemory } from '@klamm/base/collector'
+import { configureOwnProcess } from '@klamm/base/own-process'
 import { keepBaseline, machineClass, readBaseline, regressions } from './baseline.ts'
 import {
   type Comparison,
@@ -28,7 +28,7 @@ const groups: Readonly<
 }
 
 // As brokers do: what is measured is theirs.
-collectByAllMemory()
+configureOwnProcess()
 
 const thorough: Settings = { rounds: 11, roundMs: 100 }
 const quick: Settings = { rounds: 3, roundMs: 20 }

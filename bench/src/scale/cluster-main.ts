@@ -3,13 +3,13 @@
 
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { collectByAllMemory } from '@klamm/base/collector'
+import { configureOwnProcess } from '@klamm/base/own-process'
 import type { Usage } from './measured-cluster.ts'
 
 const [checkout = '.', dataDirectory, brokersPerZone] = process.argv.slice(2)
 const entry = pathToFileURL(resolve(checkout, 'packages/cluster/src/index.ts')).href
 const { startCluster } = (await import(entry)) as typeof import('@klamm/cluster')
-collectByAllMemory()
+configureOwnProcess()
 
 const cluster = await startCluster({
   mode: 'inline',

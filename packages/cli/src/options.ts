@@ -1,8 +1,8 @@
 // The options shared by all commands that connect to a cluster, and their defaults.
 
 import { durationMs } from '@klamm/base'
-import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError, type Network } from '@klamm/base/env'
+import { configureOwnProcess } from '@klamm/base/own-process'
 import type { Admin, Kafka, KafkaOptions } from '@klamm/client'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { positive } from './arguments.ts'
@@ -116,7 +116,7 @@ export type ConnectionOptions = Pick<
 /** Imports the client lazily, because starting a cluster does not need it. */
 async function kafkaOf(command: Command, options: ConnectionOptions): Promise<Kafka> {
   const { Kafka } = await import('@klamm/client')
-  collectByAllMemory()
+  configureOwnProcess()
   // Only the client knows that a setting will not last, or that a retry changes the order.
   const warns = / (queue|subscription) /.test(nameOf(command))
   return new Kafka({ ...(await clientOptionsOf(options)), logger: warns ? 'warn' : 'silent' })

@@ -21,12 +21,9 @@ test('a heap that has grown is collected, and one that has not is left alone', (
   expect(execFileSync(process.execPath, args, { encoding: 'utf8' }).trim()).toBe('0,1,1')
 })
 
-test.each(['', 'collectByAllMemory()'])('V8 starts marking in the background: %s', tuning => {
+test('V8 starts marking in the background', () => {
   const program = `
     const { startCollection } = await import('${new URL('collect-garbage.ts', import.meta.url)}')
-    const { collectByAllMemory } = await import('${new URL('collector.ts', import.meta.url)}')
-    ${tuning}
-    // With these flags, V8 leaves a heap of less than 8 MB alone.
     globalThis.kept = Array.from({ length: 300_000 }, (_, i) => ({ i }))
     gc()
     const alive = setInterval(() => registry, 100)

@@ -37,8 +37,8 @@ const minPressureBytes = 65 * 1024 * 1024
  */
 export function startCollection(): void {
   const { used_heap_size, external_memory, heap_size_limit } = getHeapStatistics()
-  // With the flags of `collectByAllMemory`, memory has to triple. Near half of the heap's limit, V8
-  // would collect in one pause.
+  // Where V8 counts buffers and the heap together, memory may have to triple. Near half of the
+  // heap's limit, V8 would collect in one pause.
   const wantedBytes = minPressureBytes + 3 * (used_heap_size + external_memory)
   const bytes = Math.max(minPressureBytes, Math.min(wantedBytes, heap_size_limit / 4))
   // Sending a buffer to a closed port frees it. Node 20 has no `ArrayBuffer.transfer`.

@@ -49,7 +49,7 @@ test('ignores and replaces a corrupt cache file', () => {
 })
 
 test('a program that changes V8’s garbage collection flags still reuses its cache', () => {
-  file('body.cjs', `require('${sources}collector.ts').collectAfterStart(); console.log('done')`)
+  file('body.cjs', `require('${sources}own-process.ts').configureOwnProcess(); console.log('done')`)
   expect(run()).toBe('done')
   const kept = keptFiles()
   expect(run()).toBe('done')

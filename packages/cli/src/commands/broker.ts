@@ -1,10 +1,10 @@
 // klamm broker: runs one broker of a multi-host cluster in the foreground; also lists, drains and
 // unregisters brokers.
 
-import { collectAfterStart } from '@klamm/base/collector'
 import { flushCompileCache } from '@klamm/base/compile-cache'
 import { addressText, ConfigError } from '@klamm/base/env'
 import { nodeClock, nodeModule } from '@klamm/base/node'
+import { configureOwnProcess } from '@klamm/base/own-process'
 import type { Admin } from '@klamm/client'
 import type { BrokerSettings } from '@klamm/node'
 import { Command } from 'commander'
@@ -142,11 +142,11 @@ async function runBroker(path: string | undefined, handOverMs: number): Promise<
   for (const warning of misnamedVariables(process.env)) warn(warning)
   // Write the compile cache now: Node writes it only on a clean exit, so a crash would lose it.
   flushCompileCache()
-  // Load these modules before `collectAfterStart` changes V8's flags, because V8 recompiles any
+  // Load these modules before `configureOwnProcess` changes V8's flags, because V8 recompiles any
   // module that is loaded after the change. The metrics endpoint and `listen` need them later.
   nodeModule('http')
   nodeModule('cluster')
-  collectAfterStart()
+  configureOwnProcess()
   const environment = readEnvironment(process.env, warn)
   const settings = await withOwnAddress(
     path === undefined

@@ -1,8 +1,8 @@
 // klamm up: runs a cluster on this machine in the foreground, until Ctrl-C or SIGTERM.
 
-import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/node'
+import { configureOwnProcess } from '@klamm/base/own-process'
 import { type Tuning, tuningOf } from '@klamm/broker/config'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { type ConsoleServer, startConsole } from '@klamm/console'
@@ -157,7 +157,7 @@ async function up(options: UpOptions): Promise<void> {
     users,
     ...(options.allowUnauthenticated && { allowUnauthenticated: true }),
   })
-  collectByAllMemory()
+  configureOwnProcess()
   try {
     await cluster.serveMetrics(options.metricsPort)
     await using web = await serveConsole(cluster, options)

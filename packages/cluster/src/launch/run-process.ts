@@ -2,8 +2,8 @@
 
 import { once } from 'node:events'
 import { dirname } from 'node:path'
-import { collectByAllMemory } from '@klamm/base/collector'
 import { nodeClock, ownMessage } from '@klamm/base/node'
+import { configureOwnProcess } from '@klamm/base/own-process'
 import { removeIfAbandoned } from '@klamm/node/directory/temporary-directory'
 import { brokerSockets } from './broker-sockets.ts'
 import type { FromNode, ProcessData, ToNode } from './control-messages.ts'
@@ -58,7 +58,7 @@ export async function runProcess(): Promise<void> {
   if (!process.connected) await exit(data)
 
   await runNode(parent, options, brokerSockets(socketDirectory))
-  collectByAllMemory()
+  configureOwnProcess()
 }
 
 /**

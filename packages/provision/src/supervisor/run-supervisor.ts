@@ -3,7 +3,6 @@
 // on SIGTERM or SIGINT, or after a supervisor of another Klamm version has replaced it.
 
 import { join } from 'node:path'
-import { collectByAllMemory } from '@klamm/base/collector'
 import { type Logger, StorageError } from '@klamm/base/env'
 import { createLogger, lockDirectory, nodeClock, type ProcessLock } from '@klamm/base/node'
 import type { BrokerProcesses } from '../handover/broker-processes.ts'
@@ -23,7 +22,6 @@ const pollMs = 20
 const lockHandoverTimeoutMs = 10_000
 
 export async function runSupervisor(directory: string): Promise<void> {
-  collectByAllMemory()
   const log = createLogger({ level: 'info' })
   // Compute the version at startup, because it includes a hash of the installed files, which an
   // upgrade may replace later.
