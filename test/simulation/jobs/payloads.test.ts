@@ -37,6 +37,19 @@ test.each([200, 20_000])('the log has the data of a job of %i bytes once', async
   expect(jobs.map(({ data }) => data)).toEqual(ids.slice(0, 50).map(id => dataOf(id, bytes)))
 })
 
+test('a worker is told of a cancelled job whose data is no longer cached', async () => {
+  const site = await StoreCluster.start()
+  const data = dataOf('large', 20_000)
+  await site.alter([add('large', { data })])
+  await site.runFor(1_000)
+  await site.alter([{ op: 'cancel', id: 'large' }])
+  await site.runFor(1_000)
+  await site.alter([add('other', { runAt: site.wallMs + 1e9 })])
+  const { skipped } = await site.claim('w', { capacity: 1, wantsSkipped: true })
+  expect(skipped?.map(job => job.data)).toEqual([data])
+  expect(site.cluster.failures).toEqual([])
+})
+
 test('old jobs keep their data when the log is deleted, and no consumer sees them again', async () => {
   const site = await StoreCluster.start({ brokers: 3 })
   const headers = [['trace', base64('{1}')]] as const

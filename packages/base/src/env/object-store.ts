@@ -47,7 +47,10 @@ export interface ObjectStore {
   readonly mayBeUnmounted?: boolean
   /** For such a store: watches a folder that has just been read. Undefined if it cannot. */
   watchFolder?(folder: string): WatchedFolder | undefined
-  /** Stores the object whole or not at all. It may use the bytes until it has succeeded. */
+  /**
+   * Stores the object whole or not at all. The caller may free the bytes once this has resolved.
+   * After a rejection, they may still be in use.
+   */
   put(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>
   /** Like `put`, but keeps an object that exists. Read the object to learn which one was kept. */
   putIfAbsent(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>

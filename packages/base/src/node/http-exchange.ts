@@ -25,7 +25,7 @@ export interface HttpRequest {
   readonly tls?: TlsConnectOptions | undefined
   /** An HTTP proxy, through which the request goes in a tunnel. */
   readonly proxy?: URL | undefined
-  /** Frees the response's chunks once they are joined. Not for a client: a mock may own them. */
+  /** Frees the response's chunks once they are joined. For large downloads. */
   readonly freesChunks?: boolean
 }
 
@@ -60,7 +60,8 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
       // After an early refusal, the server may never read the rest of the body.
       if (!outgoing.writableFinished) outgoing.destroy()
     })
-    if (request.freesChunks === true) freeAtEnd(incoming, chunks)
+    // A mock's socket has read nothing, and its chunks may be buffers of the application.
+    if (request.freesChunks === true && incoming.socket?.bytesRead > 0) freeAtEnd(incoming, chunks)
   })
   const fail = (problem: string): void => {
     reject(new Error(problem))

@@ -74,7 +74,10 @@ export interface CleanedTransactions {
 /** The result for one batch: unchanged, removed, or its rewritten bytes. */
 export type CleanResult = 'same' | 'gone' | Uint8Array
 
-/** Runs compaction tasks, inline or in a worker thread. It takes over the buffer of `batches`. */
+/**
+ * Runs compaction tasks, inline or in a worker thread. A task's `batches` must have a buffer of
+ * their own that is not from a pool, because it may be transferred to the thread.
+ */
 export interface Cleaner extends AsyncDisposable {
   indexKeys(task: IndexKeysTask): Promise<void>
   /** Resolves with one result per batch. */

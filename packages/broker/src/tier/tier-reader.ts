@@ -177,8 +177,9 @@ export class TierReader {
         await this.#outcomes.flag(block.batches, block.to, this.#batchesFrom(block.to))
         block.hasFlags = true
         this.#keep(extent, block)
-        // From here on, an eviction is final. A part of a buffer may share it with other data.
+        // Not earlier, because a block that is evicted during its load returns to the cache.
         const { bytes } = block
+        // The rest of a larger buffer may be in use elsewhere.
         if (bytes.length === bytes.buffer.byteLength) this.#options.buffers?.adopt(bytes)
         return block
       }),
@@ -195,7 +196,8 @@ export class TierReader {
       const costBytes = bytes.length + overheadBytes.block + batches.length * overheadBytes.batch
       const evict = (): void => {
         this.#blocks.delete(key)
-        if (this.#lookupCount > 0) keep(bytes)
+        // A lookup may be waiting for this block, or may yet join its load.
+        if (this.#lookupCount > 0 || this.#loads.has(key)) keep(bytes)
         else release(bytes)
       }
       const block = { from, to, bytes, batches, costBytes, evict }

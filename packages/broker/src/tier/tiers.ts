@@ -108,6 +108,7 @@ export class Tiers implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#context.scope[Symbol.asyncDispose]()
+    for (const log of this.#logs.values()) log.close()
   }
 
   async #offloadLoop(signal: AbortSignal): Promise<void> {

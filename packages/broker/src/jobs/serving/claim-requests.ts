@@ -296,6 +296,7 @@ export class ClaimRequests implements LeaderPart {
     }
     if (request.leaves !== true) {
       const skipped = worker.wantsSkipped ? takeSkipped(store, worker) : undefined
+      if (skipped !== undefined) retainData(skipped, request.owner)
       return { outcomes, jobs: this.#claim(worker, request.owner), skipped }
     }
     // It stays until its lease ends, so that a request which this one has overtaken does nothing.
