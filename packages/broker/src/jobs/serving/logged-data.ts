@@ -11,7 +11,7 @@ import { isOwnBatch } from './job-records.ts'
 
 const none: readonly (Uint8Array | null)[] = []
 
-/** What is read beyond this before a `release`, as in a search, is left to the garbage collector. */
+/** What is read beyond this before a `release`, as in a search, is left to garbage collection. */
 const maxHeldBytes = 16 * 1024 * 1024
 
 /** Call in the change that has claimed the jobs, to use their data after it. */

@@ -237,8 +237,8 @@ export class StoreLeader {
   }
 
   /**
-   * Runs `work`, which must change no row. The data of jobs that it reads is borrowed until this or a
-   * nested view ends. Throws KafkaError if the store has failed.
+   * Runs `work`, which must change no row. The data of jobs that it reads is borrowed until this
+   * or a nested view ends. Throws KafkaError if the store has failed.
    */
   view<T>(work: (store: Store) => T): T {
     if (!this.isLeading) throw notLeading()
