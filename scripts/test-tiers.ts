@@ -22,6 +22,7 @@ export const core: readonly string[] = [
   'coordinator/transaction-coordinator',
   'kafkajs/kafkajs-entry-producer',
   'registry/api',
+  'registry/schema-heap',
   'security/acls',
   'storage/compaction',
   'storage/retention',

@@ -35,21 +35,6 @@ test('a task that takes too long may be tried again, and the next one runs', asy
   expect(await thread.run(parse('"int"'))).toMatchObject({ result: { text: '"int"' } })
 })
 
-test('the smallest heap holds every format and a schema of the largest size', async () => {
-  const names = Array.from({ length: 15_000 }, (_, i) => `field_${i}`)
-  const fields = names.map(name => ({ name, type: ['null', 'string'], default: null }))
-  const properties = Object.fromEntries(names.map(name => [name, { type: 'string' }]))
-  const members = names.slice(0, 9).map((name, i) => `int32 ${name} = ${i + 1};`)
-  const messages = names.slice(0, 1_900).map(name => `message M${name} { ${members.join(' ')} }`)
-  for (const task of [
-    parse(`syntax = "proto3"; ${messages.join(' ')}`, 'PROTOBUF'),
-    parse(JSON.stringify({ type: 'record', name: 'A', fields })),
-    parse(JSON.stringify({ type: 'object', properties }), 'JSON'),
-  ]) {
-    expect(await thread.run(task)).not.toHaveProperty('problem')
-  }
-})
-
 test('a task whose request has ended does not run', async () => {
   await expect(thread.run(parse('"int"'), AbortSignal.abort('late'))).rejects.toBe('late')
 })
