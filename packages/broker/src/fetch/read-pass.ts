@@ -157,14 +157,18 @@ export class ReadPass {
   ): CachedRead | undefined {
     const [begun, { log }] = [this.#begun, partition]
     const { nextOffset: fromOffset = step.fromOffset, sizeBytes: takenBytes = 0 } = begun ?? {}
-    const rest = begun ? { ...step, fromOffset, takenBytes, atLeastOne: false } : step
+    // A spread would be slow here; see docs/internals/design/runtime.md#hot-paths.
+    const { maxBytes, endOffset } = step
+    const rest = begun ? { fromOffset, maxBytes, endOffset, takenBytes, atLeastOne: false } : step
     const read = partition.readCached(rest, this.#owner, onLoad)
     if (read === undefined || (read.sizeBytes === 0 && begun === undefined)) return read
     const isCommitted = this.#options.limits.isolation === 'readCommitted'
     const listed = begun?.listed ?? (isCommitted ? new Set() : undefined)
     const aborted = listed ? log.abortedIn(fromOffset, read.nextOffset, listed) : none
     this.#begun = {
-      ...read,
+      nextOffset: read.nextOffset,
+      stop: read.stop,
+      costBytes: read.costBytes,
       chunks: begun ? [...begun.chunks, ...read.chunks] : read.chunks,
       sizeBytes: takenBytes + read.sizeBytes,
       truncationCount: log.truncationCount,

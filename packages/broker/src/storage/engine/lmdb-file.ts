@@ -30,7 +30,7 @@ export class LmdbFile implements Disposable {
   /** Reads the version that was the newest at the first call since `changed`. */
   read<T>(use: (reader: TreeReader) => T): T {
     return this.#guarded(file => {
-      this.#reader ??= new TreeReader(file, { ...this.#options, free: this.#free })
+      this.#reader ??= new TreeReader(file, { free: this.#free, ...this.#options })
       return use(this.#reader)
     })
   }

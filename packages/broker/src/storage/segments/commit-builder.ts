@@ -120,10 +120,10 @@ export class CommitBuilder {
       else this.#writeChange(writer, item)
     }
     return writer.finish({
-      ...place,
       isCheckpoint,
       checkpointRows,
       commitNumber: this.#commitNumber,
+      ...place,
     })
   }
 
