@@ -53,6 +53,8 @@ export interface SocketNetworkOptions {
   readonly openSocket?: OpenSocket
   /** Resolves host names; called again for each connection. Default: the system's resolver. */
   readonly lookup?: LookupFunction | undefined
+  /** Called with the socket of each new connection, except those that a TLS listener accepts. */
+  readonly onSocket?: (socket: Socket) => void
 }
 
 export type OpenSocket = (address: Address, onConnect: () => void) => Socket
@@ -65,6 +67,7 @@ export class SocketNetwork implements Network {
   readonly #lookup: LookupFunction
   readonly #openSocket: OpenSocket | undefined
   readonly #tlsListen: TlsListenOptions | TlsSource | undefined
+  readonly #onSocket: SocketNetworkOptions['onSocket']
 
   constructor(options: SocketNetworkOptions = {}) {
     this.#connectTimeoutMs = options.connectTimeoutMs ?? 10_000
@@ -72,11 +75,12 @@ export class SocketNetwork implements Network {
     this.#lookup = options.lookup ?? rotatingLookup()
     this.#openSocket = options.openSocket ?? tlsOpener(options.tlsConnect, this.#lookup)
     this.#tlsListen = options.tlsListen
+    this.#onSocket = options.onSocket
   }
 
   async listen(address: Address, onStream: (stream: ByteStream) => void): Promise<Listener> {
-    const open = (): Promise<Listener> =>
-      listenOnce(address, { backlog: this.#backlog, tls: this.#tlsListen }, onStream)
+    const options = { backlog: this.#backlog, tls: this.#tlsListen, onSocket: this.#onSocket }
+    const open = (): Promise<Listener> => listenOnce(address, options, onStream)
     try {
       return await open()
     } catch (error) {
@@ -119,6 +123,7 @@ export class SocketNetwork implements Network {
       // The socket may have closed in the meantime.
       if (socket.destroyed) return
       settle()
+      this.#onSocket?.(socket)
       resolve(new SocketStream(socket, text, reads))
     }
     const timeout = setTimeout(() => {
@@ -204,12 +209,15 @@ function serverNameOf(address: Address): TlsConnectOptions {
   return { servername: address.host }
 }
 
+interface ListenOptions {
+  readonly backlog: number
+  readonly tls: TlsListenOptions | TlsSource | undefined
+  readonly onSocket: SocketNetworkOptions['onSocket']
+}
+
 async function listenOnce(
   address: Address,
-  {
-    backlog,
-    tls,
-  }: { readonly backlog: number; readonly tls: TlsListenOptions | TlsSource | undefined },
+  { backlog, tls, onSocket }: ListenOptions,
   onStream: (stream: ByteStream) => void,
 ): Promise<Listener> {
   const { promise, resolve, reject } = Promise.withResolvers<Listener>()
@@ -224,7 +232,7 @@ async function listenOnce(
   const server =
     tls === undefined
       ? createServer({ ...options, pauseOnConnect: true }, socket => {
-          onStream(plainStream(socket, remoteOf(socket, address)))
+          onStream(plainStream(socket, remoteOf(socket, address), onSocket))
         })
       : createTlsListener(tls, options, socket => {
           onStream(new SocketStream(socket, remoteOf(socket, address)))
@@ -252,9 +260,14 @@ async function listenOnce(
   return promise
 }
 
-function plainStream(accepted: Socket, remoteAddress: string): SocketStream {
+function plainStream(
+  accepted: Socket,
+  remoteAddress: string,
+  onSocket: ListenOptions['onSocket'],
+): SocketStream {
   const reads = new SocketReads()
   const socket = reads.takeOver(accepted)
+  onSocket?.(socket ?? accepted)
   return socket === undefined
     ? new SocketStream(accepted, remoteAddress)
     : new SocketStream(socket, remoteAddress, reads)

@@ -12,11 +12,13 @@ import {
   NetworkError,
 } from '@klamm/base/env'
 import { SocketNetwork } from '@klamm/base/node'
+import { enlargeWhenFull } from './send-buffer.ts'
 
 export function brokerSockets(directory: string) {
   const at = (kind: string) => (brokerId: number) =>
     ({ kind: 'unix', path: join(directory, `${brokerId}.${kind}`) }) as const
-  return { peers: new PeerSockets(at('peers')), clients: new PeerSockets(at('clients')) }
+  const peers = new PeerSockets(at('peers'), new SocketNetwork({ onSocket: enlargeWhenFull }))
+  return { peers, clients: new PeerSockets(at('clients')) }
 }
 
 /** A network that maps each `peer` address to a socket address with `addressOf`. */
