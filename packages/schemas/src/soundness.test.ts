@@ -98,8 +98,10 @@ test('Avro, as avsc reads it', { timeout: timeoutMs }, async () => {
       const own = avro.codec(sourceOf('AVRO', writer))
       const resolving = avro.codec(sourceOf('AVRO', writer), { reader: sourceOf('AVRO', reader) })
       // avsc's generator has short cycles, so its `random` may never end a recursive record.
-      const flat = avsc.parse(JSON.stringify({ ...writer, fields: writer.fields.slice(0, -1) }))
-      for (let i = 0, value = null; i < 5; i++) {
+      const fields = (writer as { fields: object[] }).fields.slice(0, -1)
+      const flat = avsc.parse(JSON.stringify({ ...writer, fields }))
+      let value: object | null = null
+      for (let i = 0; i < 5; i++) {
         value = { ...flat.random(), next: i % 3 === 0 ? null : value }
         const bytes = old.toBuffer(value)
         expect(own.encode(own.decode(bytes))).toEqual(bytes)

@@ -4,11 +4,12 @@
 import { nodeClock } from '@klamm/base/node'
 import { expect, test } from 'vitest'
 import { minMemoryBytes } from '../../../packages/broker/src/config/memory-limits.ts'
+import type { SchemaType } from '../../../packages/broker/src/schema-registry/core/types.ts'
 import { SchemaThread } from '../../../packages/broker/src/schema-registry/schema-thread.ts'
 
-const parse = (schema: string, schemaType = 'AVRO') => {
+const parse = (schema: string, schemaType: SchemaType = 'AVRO') => {
   const source = { schemaType, schema, references: [] }
-  return { kind: 'parse', source, references: [], normalize: false }
+  return { kind: 'parse', source, references: [], normalize: false } as const
 }
 
 /** A busy machine must not reach the time limit of a task. */

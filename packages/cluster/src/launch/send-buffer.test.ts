@@ -1,5 +1,7 @@
 import { once } from 'node:events'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
+import type { ByteStream } from '@klamm/base/env'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { loadGlibc } from '@klamm/base/glibc'
 import { SocketNetwork } from '@klamm/base/node'
@@ -8,16 +10,16 @@ import { enlargeWhenFull } from './send-buffer.ts'
 
 const getOption = loadGlibc()?.func('int getsockopt(int, int, int, void *, void *)')
 
-function sendBufferBytes(socket): number {
+function sendBufferBytes(socket: Socket): number {
   const value = new Int32Array(1)
-  expect(getOption!(socket._handle.fd, 1, 7, value, Int32Array.of(4))).toBe(0)
-  return value[0]
+  expect(getOption!(Reflect.get(socket, '_handle').fd, 1, 7, value, Int32Array.of(4))).toBe(0)
+  return value[0]!
 }
 
 test.skipIf(getOption === undefined)(
   'each end of a connection gets a larger send buffer once it has had a backlog',
   async () => {
-    const sockets = []
+    const sockets: Socket[] = []
     const network = new SocketNetwork({
       onSocket: socket => {
         enlargeWhenFull(socket)
@@ -25,8 +27,8 @@ test.skipIf(getOption === undefined)(
         onTestFinished(() => void socket.destroy())
       },
     })
-    const address = { kind: 'unix', path: join(temporaryDirectory(), 'socket') }
-    const accepted = Promise.withResolvers()
+    const address = { kind: 'unix', path: join(temporaryDirectory(), 'socket') } as const
+    const accepted = Promise.withResolvers<ByteStream>()
     const listener = await network.listen(address, accepted.resolve)
     onTestFinished(() => void listener.close())
     for (const stream of await Promise.all([network.connect(address), accepted.promise]))
