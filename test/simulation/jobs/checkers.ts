@@ -3,17 +3,24 @@
 
 import { StorageError } from '@klamm/base/env'
 import { headerText, isControlBatch, readRecords } from '@klamm/protocol'
-import { ReclaimPolicy } from '../../../packages/broker/src/jobs/serving/core/reclaim-policy.ts'
+import {
+  ReclaimPolicy,
+  slackBytes,
+} from '../../../packages/broker/src/jobs/serving/core/reclaim-policy.ts'
 import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { StoreReplica } from '../../../packages/broker/src/jobs/store-replica.ts'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { batchesOf, type ReadBatch, type Replica } from '../checkers/log-reading.ts'
 import { method, together, type Undo } from '../mutations/patching.ts'
+import { readsOf } from '../reads/uncached-disk.ts'
 import { demand } from '../violation.ts'
 import { groupOf, isFinal, type Job, Mail, Model, versionOf } from './model.ts'
 import { deadLetterTopic, nameOf, partOf, places, type Scenario } from './scenario.ts'
 import { StoreChecker } from './store-checker.ts'
 import { changesOf, StoredRows } from './stored-rows.ts'
+
+/** Replaces `slackBytes` in a scenario that reclaims often. */
+const earlySlackBytes = 20_000
 
 /** A job that is due later than this after the faults got its time from a clock that was ahead. */
 const farMs = 20_000
@@ -49,8 +56,18 @@ export class Checkers implements Disposable {
       }),
       method(ReclaimPolicy.prototype, 'isDue', original => {
         return function (usage) {
-          const isEarly = scenario.reclaimsOften && usage.logBytes > 1.5 * usage.liveBytes + 20_000
+          const isEarly =
+            scenario.reclaimsOften && usage.logBytes > 1.5 * usage.liveBytes + earlySlackBytes
           return isEarly || original.call(this, usage)
+        }
+      }),
+      // With a tiny page cache, a turn may append as much as it cleans. The budget for copies ends
+      // that with a rewrite, but only if it is as small, in proportion, as the early threshold.
+      method(ReclaimPolicy.prototype, 'cleaned', original => {
+        const isScaled = scenario.reclaimsOften && readsOf(scenario.seed) !== undefined
+        const factor = isScaled ? slackBytes / earlySlackBytes : 1
+        return function (usage, offset, logEndOffset, copiedBytes) {
+          original.call(this, usage, offset, logEndOffset, factor * copiedBytes)
         }
       }),
       method(ReclaimPolicy.prototype, 'methodFor', original => {
