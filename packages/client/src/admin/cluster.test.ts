@@ -71,6 +71,13 @@ test('one listOffsets() call can look up several offsets of the same partition',
   expect(requests.every(({ isolationLevel }) => isolationLevel === 1)).toBe(true)
   const wrong = admin.listOffsets([{ topic: 'a', partition: 0, at: -1 }])
   expect(await fake.rejection(wrong)).toMatchObject({ code: 'ERR_INVALID_ARGUMENT' })
+  for (const at of [undefined, 'newest']) {
+    const unknown = admin.listOffsets([{ topic: 'a', partition: 0, at: at as never }])
+    expect(await fake.rejection(unknown)).toMatchObject({
+      code: 'ERR_INVALID_ARGUMENT',
+      message: expect.stringContaining("`at` must be 'earliest'"),
+    })
+  }
 })
 
 test('deletes records through the leaders, with a result for each partition', async () => {

@@ -57,8 +57,12 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
   options?: O,
 ): Promise<Results<O, OffsetQuery, FoundOffset>> {
   for (const { at, topic, partition } of queries) {
-    if (typeof at !== 'number' || (Number.isSafeInteger(at) && at >= 0)) continue
-    const message = `offsets of ${topic}-${partition}: the timestamp must be a non-negative integer (ms since the epoch), got ${at}`
+    if (typeof at === 'number' ? Number.isSafeInteger(at) && at >= 0 : at in timestamps) continue
+    const expected =
+      typeof at === 'number'
+        ? 'the timestamp must be a non-negative integer (ms since the epoch)'
+        : "`at` must be 'earliest', 'latest', 'maxTimestamp' or a timestamp"
+    const message = `offsets of ${topic}-${partition}: ${expected}, got ${at}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
   const isolationLevel = isReadCommitted(options?.isolationLevel) ? 1 : 0
