@@ -2,7 +2,7 @@
 // failover, and live migration from and to a classic group.
 
 import type { Cluster } from '@klamm/cluster'
-import { Consumer } from '@platformatic/kafka'
+import { Consumer, type FetchOptions } from '@platformatic/kafka'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../eventually.ts'
@@ -26,8 +26,12 @@ interface Member {
   /** The values that this member has consumed. */
   readonly values: string[]
   owned(): readonly number[]
+  /** The partitions of this member's fetches that have not been answered yet. */
+  fetching(): readonly number[]
   leave(): Promise<void>
 }
+
+type FetchRequest = FetchOptions<Buffer, Buffer, Buffer, Buffer>
 
 /** The group and the topic have the same name. */
 async function joinPlatformatic(name: string): Promise<Member> {
@@ -38,6 +42,15 @@ async function joinPlatformatic(name: string): Promise<Member> {
     groupProtocol: 'consumer',
   })
   onTestFinished(() => consumer.close(true))
+  const fetches = new Set<FetchRequest>()
+  const fetch = consumer.fetch.bind(consumer)
+  consumer.fetch = ((request: FetchRequest, done: (...outcome: unknown[]) => void) => {
+    fetches.add(request)
+    fetch(request, (...outcome) => {
+      fetches.delete(request)
+      done(...outcome)
+    })
+  }) as typeof fetch
   const options = { mode: 'committed', fallbackMode: 'earliest', maxWaitTime: 100 } as const
   const stream = await consumer.consume({ topics: [name], ...options })
   const values: string[] = []
@@ -45,6 +58,10 @@ async function joinPlatformatic(name: string): Promise<Member> {
   return {
     values,
     owned: () => (consumer.assignments ?? []).flatMap(each => each.partitions),
+    fetching: () =>
+      [...fetches]
+        .flatMap(({ topics }) => topics.flatMap(topic => topic.partitions))
+        .map(({ partition }) => partition),
     leave: () => consumer.close(true),
   }
 }
@@ -60,7 +77,8 @@ async function joinKafkaJs(name: string): Promise<Member> {
   const values: string[] = []
   await consumer.subscribe({ topics: [name], fromBeginning: true })
   await consumer.run({ eachMessage: async ({ message }) => void values.push(`${message.value}`) })
-  return { values, owned: () => owned, leave: () => consumer.disconnect() }
+  // KafkaJS ends its fetches before it joins again.
+  return { values, owned: () => owned, fetching: () => [], leave: () => consumer.disconnect() }
 }
 
 async function createTopic(topic: string): Promise<void> {
@@ -83,6 +101,12 @@ async function expectShared(name: string, type: string, round: number, members: 
       (await hasSample(name, 'kafka_consumergroup_members', ` ${members.length}\n`))
     return (isEven && isReported) || undefined
   }, `an even split in a ${type} group`)
+  // Platformatic's client gives up a partition while a fetch for it is still waiting at the broker,
+  // and delivers the records of that fetch. A Fetch names no group, so no broker can refuse it.
+  await eventually(async () => {
+    const isOwn = ({ owned, fetching }: Member) => fetching().every(each => owned().includes(each))
+    return members.every(isOwn) || undefined
+  }, 'the end of the fetches for revoked partitions')
   await using producer = cluster.client().producer()
   const messages = partitions.map(partition => ({ partition, value: `${round}/${partition}` }))
   await producer.send({ topic: name, messages })
