@@ -71,7 +71,7 @@ test('one listOffsets() call can look up several offsets of the same partition',
   expect(requests.every(({ isolationLevel }) => isolationLevel === 1)).toBe(true)
   const wrong = admin.listOffsets([{ topic: 'a', partition: 0, at: -1 }])
   expect(await fake.rejection(wrong)).toMatchObject({ code: 'ERR_INVALID_ARGUMENT' })
-  for (const at of [undefined, 'newest']) {
+  for (const at of [undefined, 'newest', 'toString']) {
     const unknown = admin.listOffsets([{ topic: 'a', partition: 0, at: at as never }])
     expect(await fake.rejection(unknown)).toMatchObject({
       code: 'ERR_INVALID_ARGUMENT',

@@ -57,7 +57,9 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
   options?: O,
 ): Promise<Results<O, OffsetQuery, FoundOffset>> {
   for (const { at, topic, partition } of queries) {
-    if (typeof at === 'number' ? Number.isSafeInteger(at) && at >= 0 : at in timestamps) continue
+    const isValid =
+      typeof at === 'number' ? Number.isSafeInteger(at) && at >= 0 : Object.hasOwn(timestamps, at)
+    if (isValid) continue
     const expected =
       typeof at === 'number'
         ? 'the timestamp must be a non-negative integer (ms since the epoch)'
