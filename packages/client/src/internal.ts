@@ -42,8 +42,6 @@ export { checkQueueName, queueNameOf, topicsOf } from './queue/common/topics.ts'
 export {
   definedOf,
   linkOf,
-  linkVersion,
-  optionsFor,
   runLink,
 } from './queue/definitions/definitions.ts'
 export { describeOnLeader as describeSharePartition } from './queue/older-levels.ts'

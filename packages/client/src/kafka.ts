@@ -2,6 +2,7 @@
 
 import type { Buffer } from 'node:buffer'
 import { defaultsReleases } from '@klamm/base/defaults'
+import { releaseVersion } from '@klamm/base/version'
 import { Admin } from './admin/admin.ts'
 import type { AdminCallOptions } from './admin/retry-loop.ts'
 import { type ClientOwner, ownedClient, requireOpenOwner } from './client-owner.ts'
@@ -194,8 +195,8 @@ export class Kafka {
   }
 
   /** @private For the clients of other entry points, which open their own cores. */
-  origin(): { readonly options: KafkaOptions; readonly owner: ClientOwner | undefined } {
-    return { options: this.#options, owner: this.#owner }
+  origin(): { options: KafkaOptions; owner: ClientOwner | undefined; release: string } {
+    return { options: this.#options, owner: this.#owner, release: releaseVersion }
   }
 
   /** @private For `defineTopic`. */

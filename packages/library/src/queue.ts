@@ -3,11 +3,9 @@
 import { definitionOf } from '@klamm/client/internal/define'
 import { topicDefinitionOf } from '@klamm/client/internal/define-topic'
 import type {
-  Defaults,
   DefineQueueOptions,
   DefineTopicOptions,
   JobSchemas,
-  JobsIn,
   QueueDefinition,
   TopicDefinition,
 } from '@klamm/client/queue'
@@ -29,14 +27,12 @@ export function defineQueue<
   Jobs extends Readonly<Record<string, JobSchemas>>,
   State extends JobSchemas['data'] = undefined,
   Output extends JobSchemas['data'] = undefined,
-  Replay extends 'exact' | undefined = undefined,
-  Release extends Defaults | undefined = undefined,
 >(
   name: string,
-  options: DefineQueueOptions<Jobs, State, Output, Replay, Release>,
-): QueueDefinition<JobsIn<Jobs, Replay, Release>, State, Output> {
+  options: DefineQueueOptions<Jobs, State, Output>,
+): QueueDefinition<Jobs, State, Output> {
   const definition = definitionOf(name, options, defaultClient)
-  if (options.client === undefined) joinAtStart(options.defaults)
+  if (options.client === undefined) joinAtStart(options.defaults as never)
   return definition
 }
 
@@ -48,6 +44,6 @@ export function defineTopic<
   Events extends Readonly<Record<string, NonNullable<JobSchemas['data']>>>,
 >(name: string, options: DefineTopicOptions<Events>): TopicDefinition<Events> {
   const definition = topicDefinitionOf(name, options, defaultClient)
-  if (options.client === undefined) joinAtStart(options.defaults)
+  if (options.client === undefined) joinAtStart(options.defaults as never)
   return definition
 }

@@ -71,7 +71,6 @@ compiles('a wrapper of defineQueue need not know the option defaults', () => {
   const plain = <Jobs extends Record<string, JobSchemas>>(
     options: DefineQueueOptions<Jobs>,
   ): QueueDefinition<Jobs> => defineQueue('a', options)
-  defineQueue<typeof jobs, undefined, undefined, 'exact'>('a', { jobs, replay: 'exact' })
   return [define, plain]
 })
 
@@ -83,6 +82,6 @@ compiles('with the new defaults, the value of a step keeps its types', (maybe?: 
     async (_, { step }) => (await step.run('at', () => new Date())) satisfies Date,
   ),
   defineQueue('a', { defaults: maybe, jobs }).worker(
-    async (_, { step }) => (await step.run('at', () => new Date())) satisfies string,
+    async (_, { step }) => (await step.run('at', () => new Date())) satisfies Date,
   ),
 ])

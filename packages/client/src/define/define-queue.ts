@@ -7,7 +7,6 @@ import { mustBe } from '../option-checks.ts'
 import { inMs, msOf } from '../queue/common/durations.ts'
 import { maxTimerMs } from '../queue/common/limits.ts'
 import { checkQueueName } from '../queue/common/topics.ts'
-import { type Defaults, defaultsOf } from '../queue/definitions/defaults.ts'
 import { registerSerde } from '../queue/definitions/defined-serdes.ts'
 import { jobLink, linkOf } from '../queue/definitions/definitions.ts'
 import { checkNames, checkQueueOptions } from '../queue/options/options.ts'
@@ -20,7 +19,6 @@ import { perProcess } from '../simulation-link.ts'
 import { deployLink, pendingInDryRun, type QueueCode, unlessDryRun } from './deploy-link.ts'
 import { forwarded } from './forwarded.ts'
 import { JobKind } from './job-kind.ts'
-import { needsNewerClient } from './older-clients.ts'
 import { bindTo, type Client, clientFrom, Opener } from './opening.ts'
 import { buildOf, definedSchedulers } from './schedulers.ts'
 import { noLimit, type SendLimit, sendTimeoutOf } from './send-timeout.ts'
@@ -30,7 +28,6 @@ import type {
   AnyOptions,
   DefineQueueOptions,
   JobSchemas,
-  JobsIn,
   QueueDefinition,
 } from './types.ts'
 import { Values } from './values.ts'
@@ -38,6 +35,8 @@ import { workersOf } from './workers.ts'
 import { definedJob, writesOf } from './writes.ts'
 
 type Schema = StandardSchemaV1 | undefined
+
+const defaultSchemaWaitMs = 3_600_000
 
 const optionNames = [
   'defaults',
@@ -60,12 +59,10 @@ export function defineQueue<
   Jobs extends Readonly<Record<string, JobSchemas>>,
   State extends StandardSchemaV1 | undefined = undefined,
   Output extends StandardSchemaV1 | undefined = undefined,
-  Replay extends 'exact' | undefined = undefined,
-  Release extends Defaults | undefined = undefined,
 >(
   name: string,
-  options: DefineQueueOptions<Jobs, State, Output, Replay, Release>,
-): QueueDefinition<JobsIn<Jobs, Replay, Release>, State, Output> {
+  options: DefineQueueOptions<Jobs, State, Output>,
+): QueueDefinition<Jobs, State, Output> {
   return definitionOf(name, options, async () => {
     throw invalid(`queue ${name} has no client; set the option client, or import from klamm/queue`)
   })
@@ -73,8 +70,7 @@ export function defineQueue<
 
 /** `Kafka.addFlow` on the client of the first job whose `queue` is the job of a definition. */
 export const addFlow: Kafka['addFlow'] = async (jobs, options) => {
-  // A definition of an earlier release has no timeout.
-  const { client, timed = call => call(noLimit) } = firstKindOf(jobs)
+  const { client, timed } = firstKindOf(jobs)
   return await timed(async limit => limit.sending(await client(limit)).addFlow(jobs, options))
 }
 
@@ -89,14 +85,12 @@ export function definitionOf<
   Jobs extends Readonly<Record<string, JobSchemas>>,
   State extends Schema,
   Output extends Schema,
-  Replay extends 'exact' | undefined,
-  Release extends Defaults | undefined,
 >(
   name: string,
-  given: DefineQueueOptions<Jobs, State, Output, Replay, Release>,
+  given: DefineQueueOptions<Jobs, State, Output>,
   defaultClient: () => Promise<Client>,
   isShared?: boolean,
-): QueueDefinition<JobsIn<Jobs, Replay, Release>, State, Output>
+): QueueDefinition<Jobs, State, Output>
 export function definitionOf(
   name: string,
   given: AnyOptions,
@@ -105,18 +99,18 @@ export function definitionOf(
 ): AnyDefinition & { readonly [jobLink]: never; readonly [deployLink]: QueueCode } {
   checkQueueName(name)
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
-  const { jobs, schedulers: _, state, output, serializer, client: own, defaults, ...rest } = given
-  const filled = defaultsOf(defaults)
+  const { jobs, schedulers: _, state, output, serializer, client: own, ...rest } = given
   const {
-    replay: mode = filled.replay,
+    defaults: _defaults,
+    replay: _replay,
     removedSteps,
     addedSteps,
     errors,
-    schemaWait = filled.schemaWait,
-    sendTimeout = filled.sendTimeout,
+    schemaWait = defaultSchemaWaitMs,
+    sendTimeout,
     ...settings
   } = rest
-  const replay = { replay: mode, removedSteps, addedSteps, errors }
+  const replay = { replay: 'exact', removedSteps, addedSteps, errors } as const
   checkReplayOptions(replay)
   const options = { ...inMs<QueueOptions>(settings), [retentionWarnings]: shortRetentions(given) }
   checkQueueOptions(options)
@@ -142,9 +136,9 @@ export function definitionOf(
   const schedulers = definedSchedulers(name, given, kinds)
   const schemaWaitMs = schemaWaitMsOf(schemaWait)
   const data: QueueCode['data'] = Reflect.get(given, dataOption)
-  const code = { data, target, kinds, values, replay, defaults: filled, schemaWaitMs, schedulers }
+  const code = { data, target, kinds, values, replay, schemaWaitMs, schedulers }
   const ofValues = { state: values.state?.schema, output: values.output?.schema }
-  const schemas = { ...ofValues, schedulers, data, defaults: filled }
+  const schemas = { ...ofValues, schedulers, data }
   const opener = perProcess(() => new Opener(target, schemas), isShared)
   const open = async (limit = noLimit): Promise<Queue> =>
     await opener().open(limit.start(await client()))
@@ -157,7 +151,7 @@ export function definitionOf(
     async *output(...args) {
       yield* (await open()).output(...args)
     },
-    ...workersOf(target, kinds, values, client, opener, replay, filled, schemaWaitMs),
+    ...workersOf(target, kinds, values, client, opener, replay, schemaWaitMs),
     [deployLink]: code,
     open: () => open(),
     close: options => opener().close(options),
@@ -197,7 +191,6 @@ function forward<
 >(methods: readonly Name[], find: () => Promise<Target>): Pick<Target, Name> {
   const call = async (method: Name, ...args: unknown[]): Promise<unknown> => {
     const target = await find()
-    if (target[method] === undefined) throw needsNewerClient(method)
     return await Reflect.apply(target[method], target, args)
   }
   const forwards: object = Object.fromEntries(

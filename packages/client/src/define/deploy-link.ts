@@ -2,7 +2,6 @@
 // duplicate modules.
 
 import { invalid } from '../errors.ts'
-import type { DefaultSettings } from '../queue/definitions/defaults.ts'
 import type { DefinedSchedulers, DefinedTarget } from '../queue/definitions/definitions.ts'
 import type { Declared } from '../queue/setup/subscriptions.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
@@ -18,7 +17,6 @@ export interface QueueCode {
   readonly kinds: ReadonlyMap<string, JobKind>
   readonly values: QueueValues
   readonly replay: ReplayOptions
-  readonly defaults: DefaultSettings
   readonly schemaWaitMs: number | undefined
   readonly schedulers: DefinedSchedulers | undefined
   readonly data?: Serde<unknown> | undefined

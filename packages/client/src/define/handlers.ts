@@ -7,7 +7,6 @@ import {
   type JobLink,
   jobLink,
   linkOf,
-  optionsFor,
   type RunLink,
   runLink,
 } from '../queue/definitions/definitions.ts'
@@ -189,8 +188,6 @@ function contextOf(kind: JobKind, base: JobContext): JobContext & Pick<Steps, 'o
       return base.enqueue
     },
     onRunEnd(cleanup) {
-      if (base.step.onRunEnd === undefined)
-        throw invalid('onRunEnd needs a client of klamm 0.6.0 or later')
       base.step.onRunEnd(cleanup)
     },
     get step() {
@@ -199,15 +196,10 @@ function contextOf(kind: JobKind, base: JobContext): JobContext & Pick<Steps, 'o
         waitForEvent: waitForSignal(kind, base),
         waitForAnyEvent: waitForAnySignal(kind, base),
         invoke: invokeIn(base),
-        patched: base.step.patched ?? refusePatch,
       }
       return step
     },
   }
-}
-
-function refusePatch(): never {
-  throw invalid('step.patched needs a client of klamm 0.7.0 or later')
 }
 
 /** Reads the result of a definition's job with the validations of this run. */
@@ -217,9 +209,9 @@ function invokeIn(context: JobContext): Steps['invoke'] {
     const inRun: JobLink | undefined = link && {
       name: link.name,
       target: link.target,
-      prepare: (data, version) => link.prepare(data, version),
-      checkData: (data, version) => link.checkData(data, version),
-      optionsFor: given => optionsFor(link, given),
+      prepare: data => link.prepare(data),
+      checkData: data => link.checkData(data),
+      optionsFor: given => link.optionsFor(given),
       readResult: stored => link.readResult(stored, runOf(context), name),
     }
     const target: typeof queue = inRun ? { ...Object(queue), [jobLink]: inRun } : queue
@@ -237,19 +229,19 @@ function waitForSignal(kind: JobKind, context: JobContext): Steps['waitForEvent'
 
 function waitForAnySignal(kind: JobKind, context: JobContext): Steps['waitForAnyEvent'] {
   return handled(async (name: string, events: readonly string[], options?: object) => {
-    const { waitForAnyEvent } = context.step
-    if (waitForAnyEvent === undefined) {
-      throw invalid('step.waitForAnyEvent needs a client of klamm 0.6.0 or later')
-    }
     if (Array.isArray(events)) for (const event of events) kind.signal(event)
-    return await readInOrder(waitForAnyEvent, [name, events, options], async stored => {
-      const { event, value } = stored as { event: string; value: unknown }
-      return { event, value: await readSignal(kind.signal(event), value, context, name) }
-    })
+    return await readInOrder(
+      context.step.waitForAnyEvent,
+      [name, events, options],
+      async stored => {
+        const { event, value } = stored as { event: string; value: unknown }
+        return { event, value: await readSignal(kind.signal(event), value, context, name) }
+      },
+    )
   })
 }
 
-/** Calls `read` once: before the run delivers the signal or, with an older client, after it. */
+/** Calls `read` once: before the run delivers the signal, or else after it. */
 async function readInOrder(
   wait: Steps['waitForEvent' | 'waitForAnyEvent'],
   args: readonly unknown[],

@@ -1,7 +1,6 @@
 // `@klamm/client/queue`: definitions of queues and topics, without the client or native code.
 // It repeats the queue's types, which the declaration files of its users must be able to name.
 
-export type { Defaults } from '../queue/definitions/defaults.ts'
 export { UnrecoverableError } from '../queue/errors/errors.ts'
 export { RetryAfterError } from '../queue/errors/retry-after.ts'
 export type { Queue } from '../queue/queue.ts'
@@ -66,6 +65,7 @@ export type {
 export type {
   AddedBy,
   AnyDefinedJob,
+  Defaults,
   DefinedContext,
   DefinedJob,
   DefinedScheduler,

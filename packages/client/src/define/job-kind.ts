@@ -10,7 +10,6 @@ import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
 import type { AddedJob, Job, JobOptions, JobTemplate } from '../queue/types/types.ts'
 import { checkedDefaults, schedulerDefaults, withDefaultOptions } from './default-options.ts'
-import { needsNewerClient } from './older-clients.ts'
 import type { Client } from './opening.ts'
 import { stepValues } from './replay.ts'
 import { readInRun } from './replayed-values.ts'
@@ -78,11 +77,7 @@ export class JobKind implements JobLink {
     }
   }
 
-  prepare(
-    given: unknown,
-    version?: number,
-  ): { readonly queue: DefinedTarget; readonly data: unknown } {
-    this.#checkCaller(version)
+  prepare(given: unknown): { readonly queue: DefinedTarget; readonly data: unknown } {
     let data: unknown
     try {
       data = this.#dataNow.store(given)
@@ -96,8 +91,7 @@ export class JobKind implements JobLink {
     return { queue, data: this.data.copy(given) }
   }
 
-  async checkData(data: unknown, version?: number): Promise<unknown> {
-    this.#checkCaller(version)
+  async checkData(data: unknown): Promise<unknown> {
     return await this.data.store(data)
   }
 
@@ -131,14 +125,6 @@ export class JobKind implements JobLink {
       ...job,
       waitUntilFinished: async options => this.readResult(await job.waitUntilFinished(options)),
     }
-  }
-
-  /** A client of 0.5.0 would store plain text, and ignore the default options. */
-  #checkCaller(version: number | undefined): void {
-    if (version !== undefined || !(this.#defaults || this.target.defined.serializerId)) return
-    const job = `job ${this.name} of queue ${this.target.name}`
-    const feature = this.#defaults ? 'default options' : 'a serializer'
-    throw needsNewerClient(`${job} has ${feature}, so adding it in a flow or from a job`)
   }
 }
 

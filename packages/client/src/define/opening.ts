@@ -4,11 +4,9 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
-import type { DefaultSettings } from '../queue/definitions/defaults.ts'
 import { bindSerde, definedSerde } from '../queue/definitions/defined-serdes.ts'
 import {
   beforeWorker,
-  buildOption,
   type DefinedSchedulers,
   type DefinedTarget,
   declareSchedulers,
@@ -21,7 +19,7 @@ import type { Queue } from '../queue/queue.ts'
 import type { Worker } from '../queue/working/worker.ts'
 import type { Serde } from '../serde/serde.ts'
 import { perProcess } from '../simulation-link.ts'
-import { isOlder, needsNewerClient } from './older-clients.ts'
+import { checkSameRelease } from './same-release.ts'
 import { jsonData, outputForm, outputSerdeOver, serdeOf } from './serdes.ts'
 import type { QueueClient } from './types.ts'
 
@@ -31,7 +29,6 @@ interface Schemas {
   readonly state: StandardSchemaV1 | undefined
   readonly output: StandardSchemaV1 | undefined
   readonly schedulers: DefinedSchedulers | undefined
-  readonly defaults: DefaultSettings
   /** Of a subscription whose topic has a serializer. */
   readonly data: Serde<unknown> | undefined
 }
@@ -111,6 +108,7 @@ export class Opener {
     if (this.#last?.client === client && isUsable(this.#last.opened))
       return this.#last.opened.opening
     const { name, defined } = this.#target
+    checkSameRelease(`queue ${name}`, client)
     bindTo(client, this.#target)
     const byName = registry().queues.get(client) ?? new Map<string, Shared>()
     const shared = byName.get(name) ?? { queues: [] }
@@ -130,8 +128,7 @@ export class Opener {
   async openForWorker(client: Client): Promise<Queue> {
     const { closeCount } = this
     const queue = await this.open(client)
-    // A queue of 0.6.0 lacks this method.
-    await queue[beforeWorker]?.(this.#schemas.defaults.workersOwnDeclarations)
+    await queue[beforeWorker](true)
     // If the client has closed meanwhile, this rejects as the first call would have.
     return queue[isOpen] === false && this.closeCount === closeCount ? this.open(client) : queue
   }
@@ -152,10 +149,10 @@ export class Opener {
   #create(client: Client, key: string): Opened {
     const { name, defined } = this.#target
     const serde = definedSerde(name, defined)?.serde
-    const options = { ...defined.options, [buildOption]: defined.build }
-    const { data, output, defaults } = this.#schemas
+    const options = { ...defined.options, build: defined.build }
+    const { data, output } = this.#schemas
     const values = output ? serdeOf(serde, () => opened.schemas.output) : outputSerdeOver(serde)
-    const formOf = (value: unknown): unknown => outputForm(value, defaults.sendsAllOutputTypes)
+    const formOf = (value: unknown): unknown => outputForm(value, true)
     const created: Promise<Queue> = client.queue(name, {
       ...options,
       data: serdeOf(data ?? serde ?? jsonData),
@@ -165,12 +162,7 @@ export class Opener {
       state: this.#schemas.state && serdeOf(serde, () => opened.schemas.state),
     })
     const opening = created.then(async queue => {
-      const { schedulers } = this.#schemas
-      if (!isOlder(queue)) await queue[declareSchedulers](schedulers)
-      else if (serde || schedulers?.size) {
-        await queue.close()
-        throw needsNewerClient(`the option ${serde ? 'serializer' : 'schedulers'} of queue ${name}`)
-      }
+      await queue[declareSchedulers](this.#schemas.schedulers)
       return queue
     })
     const opened: Opened = { key, schemas: this.#schemas, opening }
@@ -217,8 +209,7 @@ export async function replaceWorker(
   if (other && (workerNumbers.get(other) ?? 0) > number) return worker[retire]()
   other?.[retire]()
   registry().workers.set(cluster, workers.set(key, worker))
-  // A worker of 0.6.0 lacks this method.
-  void worker[whenClosed]?.().then(async () => {
+  void worker[whenClosed]().then(async () => {
     // An earlier worker that is still loading must find that it was replaced.
     await earlierLoads
     if (workers.get(key) === worker) workers.delete(key)

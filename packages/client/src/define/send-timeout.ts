@@ -22,10 +22,12 @@ export type Timed = <T>(
   options?: Pick<AddOptions, 'db' | 'transaction'>,
 ) => Promise<T>
 
+const defaultMs = 15_000
+
 export const noLimit: SendLimit = { start: client => client, sending: target => target }
 
 /** Throws ERR_INVALID_ARGUMENT. */
-export function sendTimeoutOf(subject: string, given: unknown): Timed {
+export function sendTimeoutOf(subject: string, given: unknown = defaultMs): Timed {
   if (given === false) return call => call(noLimit)
   const ms = msOf('sendTimeout', given)
   if (!(Number.isInteger(ms) && ms > 0 && ms <= maxTimerMs))

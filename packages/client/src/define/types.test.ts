@@ -145,9 +145,9 @@ compiles('steps have the types of their jobs and signals', (): HandlerOf<typeof 
     expectTypeOf(paid).toEqualTypeOf<number | undefined>()
     const date = await step.run('a', ({ attempt }) => new Date(attempt), {
       timeout: '1s',
-      undo: text => text?.length,
+      undo: at => at?.getTime(),
     })
-    expectTypeOf(date).toEqualTypeOf<string>()
+    expectTypeOf(date).toEqualTypeOf<Date>()
     // @ts-expect-error: a wrong signal
     await step.waitForEvent('payed')
     // @ts-expect-error: the data of another job
@@ -229,8 +229,6 @@ test('the value of a step keeps its types only in an exact definition', () => {
     exact.worker({ a: handler }, { errors: { TypeError } }),
     exact.worker(async (_, { step }) => (await step.run('at', () => new Date())).getTime()),
     async ({ step }: Parameters<HandlerOf<typeof mail.jobs.sweep>>[1]) =>
-      expectTypeOf(await step.run('at', () => new Date())).toEqualTypeOf<string>(),
-    // @ts-expect-error: there is no such mode
-    defineQueue('exact', { replay: 'strict', jobs: { a: {} } }),
+      expectTypeOf(await step.run('at', () => new Date())).toEqualTypeOf<Date>(),
   ])
 })

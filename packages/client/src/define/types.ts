@@ -3,7 +3,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
 import type { DeadLetters } from '../queue/backend/dead-letters.ts'
-import type { Defaults } from '../queue/definitions/defaults.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Duration, WithDurations } from '../queue/types/duration-types.ts'
 import type {
@@ -71,28 +70,28 @@ export interface DefineQueueOptions<
   Jobs,
   State = undefined,
   Output = undefined,
-  Replay = undefined,
-  Release = undefined,
+  _Replay = unknown,
+  _Release = unknown,
 > extends WithDurations<SettingOptions>,
     Omit<ReplayOptions, 'replay'>,
     Pick<QueueOptions, 'version' | 'outboxTable' | 'create'> {
   /** The queue's jobs, by name. */
   readonly jobs: Jobs
-  /** With `'0.7'`, the better defaults of that release apply, such as `replay: 'exact'`. */
-  readonly defaults?: Release
+  /** @internal Has no effect. */
+  readonly defaults?: string | undefined
   /**
    * How long a job that a worker's schema rejects waits for a worker that accepts it. With false,
-   * it is a dead letter immediately. Default: false, or 1 hour with `defaults: '0.7'`.
+   * it is a dead letter immediately. Default: 1 hour.
    */
   readonly schemaWait?: Duration | false | undefined
   /**
    * How long `add`, `addBulk`, `addFlow` and `signal` wait for the cluster, except with `db` or
    * `transaction`. They then reject with ERR_DELIVERY_TIMEOUT; see its `mayBeStored`. With false,
-   * the client retries for 2 minutes or more. Default: false, or 15 s with `defaults: '0.8'`.
+   * the client retries for 2 minutes or more. Default: 15 s.
    */
   readonly sendTimeout?: Duration | false | undefined
-  /** As `ReplayOptions.replay`. With `exact`, the values of steps also keep types such as Date. */
-  readonly replay?: Replay
+  /** @internal Has no effect. */
+  readonly replay?: string | undefined
   /** The queue's schedulers, by id. One that is deleted here is removed from the cluster. */
   readonly schedulers?:
     | Readonly<Record<string, DefinedScheduler<NoInfer<Jobs>> | undefined>>
@@ -295,17 +294,16 @@ export interface DefinedSteps<Schemas = unknown>
   ): Promise<ResultOut<TypesOf<J>['schemas']>>
 }
 
-/** The jobs of a definition, marked with its options `replay` and `defaults`. */
-export type JobsIn<Jobs, Replay, Release = undefined> = [Replay, Release] extends
-  | ['exact', unknown]
-  | [undefined, Defaults]
-  ? { readonly [Name in keyof Jobs]: Jobs[Name] & { readonly '~replay': 'exact' } }
-  : Jobs
+/** @internal The same as `Jobs`. */
+export type JobsIn<Jobs, _Replay = unknown, _Release = unknown> = Jobs
+
+/** @internal The type of the option `defaults`, which has no effect. */
+export type Defaults = string
 
 /** As `NameIfChanged`. */
 type IfChanged<T> = unknown extends T ? string : [AsStored<T>] extends [T] ? never : string
 
-/** What `step` has before `DefinedSteps` in a definition with `replay: 'exact'`. */
+/** What `step` has before `DefinedSteps` in a definition. */
 export interface ExactSteps {
   /** An instance of a class becomes the result of its `toJSON`, or else its own fields. */
   run<T>(
@@ -329,9 +327,7 @@ export interface ExactSteps {
   ): Promise<T>
 }
 
-type IfExact<Schemas> = Schemas extends { readonly '~replay': 'exact' }
-  ? { readonly step: ExactSteps }
-  : unknown
+type WithExactSteps = { readonly step: ExactSteps }
 
 /** `JobContext` with the types of a definition. */
 // biome-ignore lint/suspicious/noExplicitAny: with `unknown`, the context of a job would not be one
@@ -359,7 +355,7 @@ export type Running = { readonly queueName: string; readonly isLastAttempt: bool
 
 type Handler<Schemas, State, Output, Added, More = unknown> = (
   job: Job<DataOut<Schemas>, In<Output, unknown>> & More,
-  context: IfExact<Schemas> & DefinedContext<Schemas, State> & Added,
+  context: WithExactSteps & DefinedContext<Schemas, State> & Added,
 ) => In<Member<Schemas, 'result'>, unknown> | PromiseLike<In<Member<Schemas, 'result'>, unknown>>
 
 /** A function's body reads `Side` as its constraint, and a call as its default. */
@@ -368,7 +364,7 @@ type RunningIn = { readonly body: Running; readonly [call: string]: unknown }
 // biome-ignore lint/suspicious/noExplicitAny: no other default may lie outside its constraint
 type CallableHandler<Schemas, State, Output, Added> = <Side extends 'body' = any>(
   job: Job<DataOut<Schemas>, In<Output, unknown>> & RunningIn[Side],
-  context: IfExact<Schemas> & DefinedContext<Schemas, State> & Added,
+  context: WithExactSteps & DefinedContext<Schemas, State> & Added,
 ) => ResultIn<Schemas> | PromiseLike<ResultIn<Schemas>>
 
 /** The handler of a job, as in `HandlerOf<typeof mail.jobs.welcome>`. Middleware gives `Added`. */
@@ -403,7 +399,7 @@ type SignalOfAny<J, Name> = J extends unknown
 
 type HandlerOfAll<Jobs, State, Output, Added> = (
   job: JobOfAny<Jobs, Output>,
-  context: IfExact<Jobs[keyof Jobs]> &
+  context: WithExactSteps &
     DefinedContext<
       { signals: { [Name in SignalName<Jobs[keyof Jobs]>]: SignalOfAny<Jobs[keyof Jobs], Name> } },
       State
@@ -593,10 +589,4 @@ type AnyJobs = Record<string, { data: AnySchema; signals: Record<string, AnySche
  * `unknown`. At run time, the schemas narrow both.
  */
 export type AnyDefinition = QueueDefinition<AnyJobs, AnySchema, AnySchema>
-export type AnyOptions = DefineQueueOptions<
-  AnyJobs,
-  AnySchema,
-  AnySchema,
-  'exact' | undefined,
-  Defaults | undefined
->
+export type AnyOptions = DefineQueueOptions<AnyJobs, AnySchema, AnySchema>

@@ -3,7 +3,6 @@
 import { exiting } from '../diagnostics.ts'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
-import type { DefaultSettings } from '../queue/definitions/defaults.ts'
 import {
   type DefinedTarget,
   handleOnly,
@@ -26,7 +25,6 @@ import type { Worker } from '../queue/working/worker.ts'
 import { batchHandlerOf } from './batches.ts'
 import { handlerOfAll } from './handlers.ts'
 import type { JobKind } from './job-kind.ts'
-import { forOlderWorker, isOlder, needsNewerClient } from './older-clients.ts'
 import { type Client, type Opener, replaceWorker } from './opening.ts'
 import { stepValues } from './replay.ts'
 import { inThread, type QueueValues, threadLinkOf } from './threads.ts'
@@ -52,11 +50,10 @@ export function workersOf(
   client: () => Promise<Client>,
   openerOf: () => Opener,
   { replay, errors: definedErrors }: ReplayOptions,
-  defaults: DefaultSettings,
   schemaWaitMs: number | undefined,
 ): Pick<AnyDefinition, 'worker' | 'batchWorker' | 'threadHandler'> {
   const { name } = target
-  const link = replayLinkOf(kinds, defaults)
+  const link = replayLinkOf(kinds)
   const started = async (
     options: Pick<WorkerOptions, 'name'>,
     start: (queue: Queue) => Worker,
@@ -72,9 +69,8 @@ export function workersOf(
       return start(queue)
     }
     const worker = start(shared)
-    // A worker of 0.5.0 has neither method.
-    worker[handleOnly]?.([...kinds.keys()], Reflect.get(options, handleOnly), schemaWaitMs)
-    await replaceWorker(kafka, name, options.name, worker, worker[whenLoaded]?.())
+    worker[handleOnly]([...kinds.keys()], Reflect.get(options, handleOnly), schemaWaitMs)
+    await replaceWorker(kafka, name, options.name, worker, worker[whenLoaded]())
     return worker
   }
   return {
@@ -89,12 +85,7 @@ export function workersOf(
           errors: withErrors(definedErrors, errors),
           [replayLink]: { ...link, values: stepValues },
         }
-        return await started(options, queue => {
-          if (!isOlder(queue)) return queue.worker(handler, linked)
-          if (replay) throw needsNewerClient("replay: 'exact'")
-          checkForOlderWorker(all)
-          return queue.worker(forOlderWorker(name, handler), rest)
-        })
+        return await started(options, queue => queue.worker(handler, linked))
       }
       if (use !== undefined) {
         throw invalid(
@@ -103,17 +94,13 @@ export function workersOf(
       }
       const links = { [replayLink]: link, [threadLink]: threadLinkOf(target, [...kinds.keys()]) }
       const linked = { ...options, errors, ...links }
-      return await started(options, queue =>
-        current(queue, 'a worker with threads').worker(handlers, linked),
-      )
+      return await started(options, queue => queue.worker(handlers, linked))
     },
     async batchWorker(handlers: unknown, all: WithDurations<BatchWorkerOptions> & Use) {
       checkNames('a batch worker', all, ['size', 'maxWait', ...optionNames])
       const { use, ...options } = all
       const handler = batchHandlerOf(name, kinds, handlers, use)
-      return await started(options, queue =>
-        current(queue, 'batchWorker').batchWorker(handler, options),
-      )
+      return await started(options, queue => queue.batchWorker(handler, options))
     },
     threadHandler(handlers: unknown, options: Use & Errors = {}) {
       checkNames('threadHandler', options, ['use', 'errors'])
@@ -124,25 +111,14 @@ export function workersOf(
   }
 }
 
-export function replayLinkOf(
-  kinds: ReadonlyMap<string, JobKind>,
-  defaults: DefaultSettings,
-): ReplayLink {
-  const { holdsProgrammingErrors, holdsRenamedSteps, holdsChangedWaits, alwaysPassesContext } =
-    defaults
-  const changesOf: ReplayLink['changesOf'] = job => kinds.get(job)?.replay
+export function replayLinkOf(kinds: ReadonlyMap<string, JobKind>): ReplayLink {
   return {
-    changesOf,
-    holdsProgrammingErrors,
-    holdsRenamedSteps,
-    holdsChangedWaits,
-    alwaysPassesContext,
+    changesOf: job => kinds.get(job)?.replay,
+    holdsProgrammingErrors: true,
+    holdsRenamedSteps: true,
+    holdsChangedWaits: true,
+    alwaysPassesContext: true,
   }
-}
-
-function checkForOlderWorker(options: WithDurations<WorkerOptions>): void {
-  if (options.stopBetweenSteps) throw needsNewerClient('stopBetweenSteps')
-  if (options.completionDelay !== undefined) throw needsNewerClient('completionDelay')
 }
 
 function checkWorkerOptions(all: object): void {
@@ -175,11 +151,6 @@ export async function unlessExiting<T>(
   } finally {
     exiting.unsubscribe(onExiting)
   }
-}
-
-function current(queue: Queue, feature: string): Queue {
-  if (isOlder(queue)) throw needsNewerClient(`${feature} of a definition`)
-  return queue
 }
 
 export function isModule(handlers: unknown): handlers is URL | string {

@@ -25,13 +25,9 @@ export async function* declarationChanges(
 ): AsyncGenerator<Forecast> {
   const needs = (level: number): string =>
     `needs klamm.version ${level}, and the cluster has ${queue.level}`
-  const { defaults, schemaWaitMs, subscriber } = code
-  const hasDeployRules =
-    defaults.workersOwnDeclarations || schemaWaitMs !== undefined || subscriber?.deliversLate
   if (queue.level < levels.exactReplay && (code.replay.replay || code.schedulers?.size))
     yield ['held', `work with exact steps, events or schedulers ${needs(levels.exactReplay)}`]
-  if (queue.level < levels.deploys && (hasDeployRules || subscriber?.deadHoldsKey))
-    yield ['note', `a part of its options ${needs(levels.deploys)}`]
+  if (queue.level < levels.deploys) yield ['note', `a part of its options ${needs(levels.deploys)}`]
   const mayCreate = code.target.defined.options.create !== false
   if (queue.states.normal === 'missing') {
     yield mayCreate

@@ -56,7 +56,7 @@ export class DryRuns {
     const use: JobMiddleware[] | undefined = context && [(_job, _base, next) => next(context)]
     this.store = dryStoreOf(core, code, queue.topic)
     this.#code = code
-    this.#settings = { ...replayLinkOf(kinds, code.defaults), errors }
+    this.#settings = { ...replayLinkOf(kinds), errors }
     this.#timeoutMs = timeoutMs
     this.#waitsForSchema = queue.level >= levels.deploys && code.schemaWaitMs !== undefined
     this.#validating = handlerOfAll(target.name, kinds, () => current.getStore()?.end(), [])

@@ -13,7 +13,7 @@ import { inMs } from './common/durations.ts'
 import { minFlushMs } from './common/limits.ts'
 import { checkQueueName } from './common/topics.ts'
 import { bindSerdeIfFirst, definedSerde } from './definitions/defined-serdes.ts'
-import { buildOption, definedOf } from './definitions/definitions.ts'
+import { definedOf } from './definitions/definitions.ts'
 import { needsStore, requireLevel } from './errors/errors.ts'
 import { checkQueueOptions } from './options/options.ts'
 import { retentionWarnings, shortRetentions } from './options/unit-warnings.ts'
@@ -75,12 +75,14 @@ export class Queues implements QueueHost {
 
   async open<Data, Result>(
     name: string,
-    given: QueueOptions<Data, Result> & { readonly [buildOption]?: string },
+    options: QueueOptions<Data, Result>,
     held?: HeldQueues,
   ): Promise<Queue<Data, Result>> {
-    const options = given?.[buildOption] ? { ...given, build: given[buildOption] } : given
-    const { queue, core, closed, reference } = await this.#create(name, inMs<typeof given>(options))
-    for (const warning of Object(given)[retentionWarnings] ?? shortRetentions(given))
+    const { queue, core, closed, reference } = await this.#create(
+      name,
+      inMs<typeof options>(options),
+    )
+    for (const warning of Object(options)[retentionWarnings] ?? shortRetentions(options))
       core.env.log.warn(warning, { queue: name })
     if (closed.aborted) return queue
     if (options.steps !== undefined) this.#serializers.set(reference, options.steps)

@@ -2,10 +2,10 @@
 // to start one.
 
 import { nodeClock } from '@klamm/base/clock'
+import type { Defaults } from '@klamm/base/defaults'
 import { ConfigError, simulatedClient } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
-import type { Defaults } from '@klamm/client/queue'
 import {
   declareForProcess,
   forbidDevelopmentDirectory,

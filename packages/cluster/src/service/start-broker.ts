@@ -2,10 +2,10 @@
 
 import { resolve } from 'node:path'
 import { inspect } from 'node:util'
+import type { Defaults } from '@klamm/base/defaults'
 import { ConfigError, type Logger } from '@klamm/base/env'
 import { type ApplicationLogger, checkRuntime, createLogger, type LogLevel } from '@klamm/base/node'
 import type { OptionalTuning } from '@klamm/broker/config'
-import type { Defaults } from '@klamm/client/queue'
 import { levelOf, logWriter } from '@klamm/node/config/application-logger'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
 import { warnOfJoin } from '@klamm/node/config/platform-marks'

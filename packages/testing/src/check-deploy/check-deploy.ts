@@ -100,11 +100,10 @@ function rulesOf(
     `otherQueues must be an array of names and regular expressions, got ${otherQueues}`,
   )
   const isListed = matcherOf(otherQueues)
-  const hasDefault = [...workers.values()].some(({ defaults }) => defaults.checksAllQueues)
   return {
     timeoutMs,
     isForeign: queue => queue !== '' && !workers.has(queue) && isListed?.(queue) === true,
-    checksAllQueues: strict || otherQueues !== undefined || hasDefault,
+    checksAllQueues: true,
   }
 }
 

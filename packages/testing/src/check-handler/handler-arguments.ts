@@ -2,7 +2,7 @@
 // options and a record of the effects.
 
 import type { Job, JobContext, Queue } from '@klamm/client'
-import { fromStored, linkOf, linkVersion, optionsFor, runLink } from '@klamm/client/internal'
+import { fromStored, linkOf, runLink } from '@klamm/client/internal'
 import type { CheckHandlerOptions } from './check-handler.ts'
 
 /** Has a field only if the handler has used it. */
@@ -56,9 +56,9 @@ export function notingEffects(context: JobContext, others: Queue, effects: Effec
     enqueue(target, name, given, options) {
       const link = linkOf(target)
       if (link !== undefined) {
-        const stored = link.prepare(name, linkVersion).data
+        const stored = link.prepare(name).data
         enqueue<Queue>(others, link.name, stored, {
-          ...optionsFor(link, Object(given)),
+          ...link.optionsFor(Object(given)),
           key: undefined,
         })
         effects.enqueued ??= []

@@ -1,9 +1,9 @@
-// A definition on several clients, on one of an older release, and when it is closed early.
+// A definition on several clients, on one of another release, and when it is closed early.
 
 import { Buffer } from 'node:buffer'
-import { bytes, type Kafka, type Serde } from '@klamm/client'
+import { bytes, type Serde } from '@klamm/client'
 import { linkOf } from '@klamm/client/internal'
-import { defineQueue, typed } from '@klamm/client/queue'
+import { defineQueue, defineTopic, typed } from '@klamm/client/queue'
 import { expect, test } from 'vitest'
 import { onStore } from '../world.ts'
 
@@ -60,61 +60,19 @@ test(
   }),
 )
 
-/** Lacks the options and members that 0.5.0 lacks. */
-function makeOlder(client: Kafka): void {
-  const open = client.queue.bind(client)
-  const queue = async (name: string, options: object) => {
-    expect(options).not.toHaveProperty('build')
-    const opened = await open(name, options)
-    const start = opened.worker.bind(opened)
-    return Object.assign(opened, {
-      [Symbol.for('klamm.declareSchedulers')]: undefined,
-      describeSettings: undefined,
-      worker(...[handler, given]: Parameters<typeof start>) {
-        expect(given).not.toHaveProperty('stopBetweenSteps')
-        return Object.assign(start(handler, given), {
-          [Symbol.for('klamm.handleOnly')]: undefined,
-          [Symbol.for('klamm.whenLoaded')]: undefined,
-        })
-      },
-    })
-  }
-  Object.assign(client, { queue })
-}
-
-test(
-  'a client of 0.5.0 adds and runs jobs, and refuses newer features',
+test.for([
+  ['0.1.0', 'Klamm 0.1.0'],
+  [undefined, 'an earlier release'],
+] as const)('a definition refuses a client whose release is %s', ([release, text]) =>
   onStore(async client => {
-    makeOlder(client)
+    const origin = { ...client.origin(), release }
+    Object.assign(client, { origin: () => origin })
     const queue = defineQueue('q', { client, jobs })
-    await queue.worker(job => job.data)
-    expect(await (await queue.add('a', 1)).waitUntilFinished()).toBe(1)
-    const secret = defineQueue('secret', { client, jobs, serializer: prefixing('A') })
-    const schedulers = { s: { job: 'a', every: 1_000, data: 1 } } as const
-    for (const use of [
-      () => queue.describeSettings(),
-      () => queue.worker(() => {}, { stopBetweenSteps: true }),
-      () => queue.worker('/handlers.js'),
-      () => queue.batchWorker(() => {}, { size: 2 }),
-      () => secret.add('a', 1),
-      () => Object(linkOf(secret.jobs.a)).checkData(1),
-      () => defineQueue('timed', { client, jobs, schedulers }).open(),
-    ])
-      await expect(use()).rejects.toThrow('needs Klamm 0.6.0')
-  }),
-)
-
-test(
-  'the job of a 0.5.0 definition can be invoked, enqueued and added in a flow',
-  onStore(async client => {
-    const older = defineQueue('older', { client, jobs })
-    Object.assign(Object(linkOf(older.jobs.a)), { optionsFor: undefined })
-    await older.worker((job, { step, enqueue }) => {
-      if (job.data > 0) return job.data
-      enqueue(older.jobs.a, 1)
-      return step.invoke('a', older.jobs.a, 2)
-    })
-    const flow = await client.addFlow([{ ref: 'a', queue: older.jobs.a, data: 0 }])
-    expect(await flow.jobs.a.waitUntilFinished()).toBe(2)
-  }),
+    const topic = defineTopic('t', { client, events: { a: typed<number>() } })
+    const problem = `its client is from ${text}; install only one version`
+    await expect(queue.add('a', 1)).rejects.toThrow(problem)
+    await expect(queue.worker(() => {})).rejects.toThrow(problem)
+    await expect(topic.publish('a', 1)).rejects.toThrow(problem)
+    expect(await client.listQueues()).toEqual([])
+  })(),
 )

@@ -5,7 +5,6 @@ import { invalid } from '../../errors.ts'
 import type { Kafka } from '../../kafka.ts'
 import { checkInteger, checkOneOf, mustBe } from '../../option-checks.ts'
 import { msOf } from '../../queue/common/durations.ts'
-import { type DefaultSettings, defaultsOf } from '../../queue/definitions/defaults.ts'
 import { type TopicSettings, topicsOfClient } from '../../queue/definitions/events.ts'
 import { checkLabel, checkNames, quotedTable } from '../../queue/options/options.ts'
 import { checkSettings } from '../../queue/options/settings.ts'
@@ -15,8 +14,8 @@ import type { Serde } from '../../serde/serde.ts'
 import { perProcess } from '../../simulation-link.ts'
 import { unlessDryRun } from '../deploy-link.ts'
 import { named } from '../job-kind.ts'
-import { needsNewerClient } from '../older-clients.ts'
 import { type Client, clientFrom } from '../opening.ts'
+import { checkSameRelease } from '../same-release.ts'
 import { noLimit, type SendLimit, sendTimeoutOf, type Timed } from '../send-timeout.ts'
 import { serdeOver } from '../serdes.ts'
 import { Values } from '../values.ts'
@@ -41,7 +40,6 @@ const optionNames = [
 export class DefinedTopic {
   readonly name: string
   readonly options: Options
-  readonly defaults: DefaultSettings
   readonly client: () => Promise<Client>
   readonly timed: Timed
   /** Takes stored forms. Undefined without the option `serializer`. */
@@ -76,9 +74,7 @@ export class DefinedTopic {
     if (outboxTable !== undefined) quotedTable('outboxTable', outboxTable)
     this.name = name
     this.options = options
-    this.defaults = defaultsOf(options.defaults)
-    const { sendTimeout = this.defaults.sendTimeout } = options
-    this.timed = sendTimeoutOf(`topic ${name}`, sendTimeout)
+    this.timed = sendTimeoutOf(`topic ${name}`, options.sendTimeout)
     this.client = unlessDryRun(client === undefined ? defaultClient : clientFrom(client))
     this.serde = serializer && serdeOver(serializer, { topic: name, field: 'value' })
     this.#state = perProcess(() => ({ starting: new Set() }), typeof client !== 'object')
@@ -92,8 +88,11 @@ export class DefinedTopic {
   /** Like `open`, but it creates and changes nothing. */
   async find(limit: SendLimit = noLimit): Promise<OpenTopic> {
     const state = this.#state()
-    state.topics = limit.start<Partial<Kafka>>(await this.client())[topicsOfClient]?.()
-    if (state.topics === undefined) throw needsNewerClient('defineTopic')
+    const client = limit.start<Partial<Kafka>>(await this.client())
+    checkSameRelease(`topic ${this.name}`, client)
+    state.topics = client[topicsOfClient]?.()
+    if (state.topics === undefined)
+      throw invalid(`the client of topic ${this.name} must be a Kafka, such as broker.client()`)
     return state.topics.get(this.name)
   }
 

@@ -12,7 +12,6 @@ import { checkHeaders } from '../../queue/payloads/job-headers.ts'
 import type { OpenTopic } from '../../queue/topics/open-topics.ts'
 import type { AddOptions } from '../../queue/types/types.ts'
 import { inCallOrder } from '../call-order.ts'
-import { needsNewerClient } from '../older-clients.ts'
 import type { SendLimit } from '../send-timeout.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
 import { splitTypes, typesHeader } from './event-types.ts'
@@ -59,7 +58,6 @@ async function publish(
   const prepare = async (limit: SendLimit): Promise<[EventRecord[], OpenTopic]> => {
     const records = await inCallOrder(isAsync ? Promise.all(all) : (all as EventRecord[]))
     const open = await topic.open(options.db !== undefined, limit)
-    if (topic.serde && !open.serialize) throw needsNewerClient('the option serializer', '0.7.0')
     return [topic.serde ? await open.serialize(topic.serde, records, signal) : records, open]
   }
   const send = async (limit: SendLimit): Promise<PublishedEvent[]> => {

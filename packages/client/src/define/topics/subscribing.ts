@@ -31,6 +31,10 @@ import { restoreTypes } from './event-types.ts'
 import { checkEventNames, positionOf, queueOf, startOf } from './subscription.ts'
 import type { AnyTopic, SubscribeOptions } from './types.ts'
 
+/** About five hours in all, so that an outage of a database makes no dead letters. */
+const defaultAttempts = 30
+const defaultBackoff = { type: 'exponential', delay: 1_000, maxDelay: 900_000 } as const
+
 const settingNames = [
   'attempts',
   'backoff',
@@ -111,14 +115,13 @@ async function subscribe(
     from,
     events,
     declared,
-    waitsForLevel: topic.defaults.subscribeWaitsForLevel,
     unnamed: topic.options.defaultEvent,
   })
   const worker = await queue.worker(
     handlers as never,
     { ...part(workerOptionNames), [handleOnly]: declared } as object,
   )
-  subscriptions.noteWorker(name, options.name, events, worker[whenClosed]?.())
+  subscriptions.noteWorker(name, options.name, events, worker[whenClosed]())
   return worker
 }
 
@@ -127,7 +130,7 @@ function declaredBy(
   events: readonly string[],
   options: SubscribeOptions,
 ): Declared {
-  const { skip = [], deliverLate = topic.defaults.deliverLate, deadLetterHoldsKey } = options
+  const { skip = [], deliverLate = true, deadLetterHoldsKey } = options
   checkEventNames('skip', skip, 0)
   checkOneOf('deliverLate', deliverLate, [true, false])
   checkOneOf('deadLetterHoldsKey', deadLetterHoldsKey, [true, false])
@@ -159,13 +162,18 @@ function checkWorkerOptions(
     throw invalid('use and errors cannot be sent to a thread; pass them to threadHandler')
 }
 
-function queueFor(topic: DefinedTopic, name: string, events: readonly string[], settings: object) {
+function queueFor(
+  topic: DefinedTopic,
+  name: string,
+  events: readonly string[],
+  settings: SubscribeOptions,
+) {
   const jobOf = (event: string) => ({
     data: topic.options.events[event],
     [beforeRun]: (job: Job & { eventId?: string; isLate?: boolean }): Promise<void> | undefined => {
       const position = positionOf(topic, job.id)
       Object.assign(job, position)
-      // A broker of 0.6.0 has made the job, or it was added to the queue directly.
+      // A job that 0.6.0 has stored has no event id, nor has one that was added directly.
       job.eventId ??= position.offset < 0 ? job.id : foreignEventId(position, job.timestamp)
       job.isLate ??= false
       restoreTypes(job)
@@ -173,12 +181,9 @@ function queueFor(topic: DefinedTopic, name: string, events: readonly string[], 
     },
   })
   const jobs = Object.fromEntries(events.map(event => [event, jobOf(event)]))
-  const { defaults, version } = topic.options
-  const filled = Object.entries(topic.defaults.subscriptionRetries).filter(
-    ([option]) => Reflect.get(settings, option) === undefined,
-  )
-  const own = { jobs, defaults, version, ordered: true, replay: 'exact' } as const
-  const options = { ...settings, ...Object.fromEntries(filled), ...own, [dataOption]: topic.serde }
+  const { attempts = defaultAttempts, backoff = defaultBackoff } = settings
+  const own = { jobs, attempts, backoff, version: topic.options.version, ordered: true }
+  const options = { ...settings, ...own, [dataOption]: topic.serde }
   return definitionOf(name, options, topic.client, false)
 }
 

@@ -10,7 +10,6 @@ import type { Queue } from '../../queue/queue.ts'
 import type { DeadLetter } from '../../queue/types/types.ts'
 import { prepareDeserializer } from '../../serde/prepare.ts'
 import type { Serde } from '../../serde/serde.ts'
-import { needsNewerClient } from '../older-clients.ts'
 import { serdeOf } from '../serdes.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
 import type { DeadEvent, TopicEvent, TopicPosition, TopicSubscription } from './types.ts'
@@ -66,7 +65,6 @@ export function subscriptionOf(topic: DefinedTopic, name: string): TopicSubscrip
       checkOptionNames(`${action}PassedOver`, options, ['events'])
       if (options.events !== undefined) checkEventNames('events', options.events, 1)
       const { subscriptions } = await topic.find()
-      if (!subscriptions.settlePassedOver) throw needsNewerClient(`${action}PassedOver`, '0.7.0')
       return await subscriptions.settlePassedOver(name, { ...options, action })
     }
   return {

@@ -2,7 +2,6 @@
 
 import type { CloseOptions } from '../../producer/producer.ts'
 import type { DeadLetters } from '../../queue/backend/dead-letters.ts'
-import type { Defaults } from '../../queue/definitions/defaults.ts'
 import type { Queue } from '../../queue/queue.ts'
 import type { SubscriptionInfo } from '../../queue/setup/subscriptions.ts'
 import type { Duration, WithDurations } from '../../queue/types/duration-types.ts'
@@ -40,12 +39,12 @@ import type {
 export interface DefineTopicOptions<Events> {
   /** The schema of each event, by name: a Standard Schema, or `typed<T>()`. */
   readonly events: Events
-  /** With `'0.7'`, the better defaults of that release apply to the topic's subscriptions. */
-  readonly defaults?: Defaults | undefined
+  /** @internal Has no effect. */
+  readonly defaults?: string | undefined
   /**
    * How long `publish` and `publishBulk` wait for the cluster, except with `db` or
    * `transaction`. They then reject with ERR_DELIVERY_TIMEOUT; see its `mayBeStored`. With false,
-   * the client retries for 2 minutes or more. Default: false, or 15 s with `defaults: '0.8'`.
+   * the client retries for 2 minutes or more. Default: 15 s.
    */
   readonly sendTimeout?: Duration | false | undefined
   /** Its events wait for a subscriber whose definition has this version or a higher one. */
@@ -122,8 +121,8 @@ export type EventHandlerOf<
 export type TopicPosition = 'start' | 'end' | Date | number
 
 /**
- * Options of `TopicDefinition.subscribe`: settings of its queue, and options of its worker. With
- * `defaults: '0.7'`, the default of `attempts` is 30.
+ * Options of `TopicDefinition.subscribe`: settings of its queue, and options of its worker. By
+ * default, an event has 30 `attempts` in about 5 hours.
  */
 export interface SubscribeOptions<Name = string>
   extends WithDurations<WorkerOptions>,
@@ -139,14 +138,14 @@ export interface SubscribeOptions<Name = string>
   readonly skip?: readonly string[] | undefined
   /**
    * Whether its handlers get the events that were passed over before they existed, without an
-   * operator's request. Default: false, or true with `defaults: '0.7'`.
+   * operator's request. Default: true.
    */
   readonly deliverLate?: boolean | undefined
   /** A dead letter holds up its key until it is redriven, removed or expires. Default: false. */
   readonly deadLetterHoldsKey?: boolean | undefined
   /**
    * How long an event that a worker's schema rejects waits for a worker that accepts it. With
-   * false, it is a dead letter immediately. Default: false, or 1 hour with `defaults: '0.7'`.
+   * false, it is a dead letter immediately. Default: 1 hour.
    */
   readonly schemaWait?: Duration | false | undefined
 }

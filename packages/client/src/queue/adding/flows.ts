@@ -7,7 +7,7 @@ import { allPrepared } from '../../serde/prepare.ts'
 import { whenPrepared } from '../backend/preparing.ts'
 import { inMs } from '../common/durations.ts'
 import { deliveryMs } from '../common/limits.ts'
-import { type JobLink, linkOf, linkVersion, optionsFor } from '../definitions/definitions.ts'
+import { type JobLink, linkOf } from '../definitions/definitions.ts'
 import { checkNames, waitOptionsOf } from '../options/options.ts'
 import type { Payloads } from '../payloads/records.ts'
 import { bytesOf, referenceTo, tryDecode } from '../store/job-format.ts'
@@ -30,7 +30,7 @@ export async function addFlow(
   for (const [i, { job, dependsOn }] of sorted.entries()) {
     const link = links[i]
     if (link === undefined) continue
-    const data = await link.checkData(job.data, linkVersion)
+    const data = await link.checkData(job.data)
     sorted[i] = { job: { ...job, queue: link.target, name: link.name, data }, dependsOn }
   }
   const queues = sorted.map(({ job }) => job.queue)
@@ -67,7 +67,7 @@ export async function addFlow(
 
 function withDefaults(given: FlowJob): FlowJob {
   const [job, link] = [inMs<FlowJob>(given), linkOf(given?.queue)]
-  return link === undefined ? job : { ...job, opts: optionsFor(link, job.opts) }
+  return link === undefined ? job : { ...job, opts: link.optionsFor(job.opts) }
 }
 
 function addedJob(

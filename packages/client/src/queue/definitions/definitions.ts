@@ -15,21 +15,16 @@ export const declareSchedulers: unique symbol = Symbol.for('klamm.declareSchedul
 export const beforeWorker: unique symbol = Symbol.for('klamm.beforeWorker')
 export const whenLoaded: unique symbol = Symbol.for('klamm.whenLoaded')
 export const whenClosed: unique symbol = Symbol.for('klamm.whenClosed')
-/** The queue option `build`, in a form that a client of 0.5.0 ignores. */
-export const buildOption: unique symbol = Symbol.for('klamm.build')
 /** A method of the serde of a definition's output: returns the stored form that browsers get. */
 export const forBrowser: unique symbol = Symbol.for('klamm.forBrowser')
 export const isOpen: unique symbol = Symbol.for('klamm.isOpen')
-
-/** Tells a `JobLink` that its caller applies default options and serializers, unlike 0.5.0. */
-export const linkVersion = 2
 
 /** A `QueueReference` to a queue that is created if it is missing. Threads can copy it. */
 export interface DefinedTarget {
   readonly name: string
   readonly defined: {
     readonly options: QueueOptions
-    /** Not in `options`, where a client of 0.5.0 would reject it. */
+    /** The queue option `build`. A queue that is only a target of jobs is opened without it. */
     readonly build?: string | undefined
     readonly hasState: boolean
     /** Differs for each serializer; see defined-serdes.ts. */
@@ -48,11 +43,11 @@ export interface JobLink {
   readonly name: string
   readonly target: DefinedTarget
   /** Returns the data as plain JSON, or throws ERR_SERIALIZATION. */
-  prepare(data: unknown, version: number): { readonly queue: DefinedTarget; readonly data: unknown }
+  prepare(data: unknown): { readonly queue: DefinedTarget; readonly data: unknown }
   /** The data of `prepare`, once an asynchronous schema has accepted it. */
-  checkData(data: unknown, version: number): Promise<unknown>
-  /** Adds the default options of the job. A definition of 0.5.0 lacks it. */
-  optionsFor?<Given extends object | undefined>(given: Given): Given
+  checkData(data: unknown): Promise<unknown>
+  /** Adds the default options of the job. */
+  optionsFor<Given extends object | undefined>(given: Given): Given
   /** A step passes its run and its name. */
   readResult(stored: unknown, run?: RunLink, step?: string): unknown
 }
@@ -86,7 +81,7 @@ export interface RunLink {
   onEnded: ((error: Error | undefined) => void) | undefined
   /** Returns the job to the queue without using an attempt. */
   release(error: Error, delayMs: number): void
-  /** Whether the error is that of a step which no retry repeats. A client of 0.5.0 lacks it. */
+  /** Whether the error is that of a step which no retry repeats. */
   isFinal?(error: unknown): boolean
   /** What a handler returns in place of a result that cannot be stored. */
   withoutResult(error: Error): unknown
@@ -118,10 +113,6 @@ export interface ThreadLink {
 
 export function linkOf(reference: unknown): JobLink | undefined {
   return (reference as { readonly [jobLink]?: JobLink } | undefined)?.[jobLink]
-}
-
-export function optionsFor<Given extends object | undefined>(link: JobLink, given: Given): Given {
-  return link.optionsFor?.(given) ?? given
 }
 
 export function definedOf(reference: unknown): DefinedTarget['defined'] | undefined {

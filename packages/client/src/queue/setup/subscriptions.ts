@@ -96,8 +96,6 @@ export interface SubscribeRequest {
   /** The name for records without the header. */
   readonly unnamed?: string | undefined
   readonly declared?: Declared | undefined
-  /** Whether it waits for a cluster whose level is too low, instead of rejecting. */
-  readonly waitsForLevel?: boolean | undefined
   /** While this holds, `declared` is sent once the cluster has its level. */
   isOpen?(): boolean
 }

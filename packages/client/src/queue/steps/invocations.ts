@@ -1,6 +1,6 @@
 // Turns `step.invoke` of a definition's job into an ordinary one. Job threads import this file.
 
-import { type JobLink, linkOf, linkVersion, optionsFor } from '../definitions/definitions.ts'
+import { type JobLink, linkOf } from '../definitions/definitions.ts'
 import type { StepRequest } from './step-host.ts'
 
 type Invocation = Extract<StepRequest, { kind: 'invoke' }>
@@ -13,10 +13,10 @@ export function invocationOf(request: Invocation): Invocation {
   links.set(request, link)
   Object.assign(request, {
     queue: link.target,
-    options: { ...optionsFor(link, request.options), name: link.name },
+    options: { ...link.optionsFor(request.options), name: link.name },
   })
   try {
-    return Object.assign(request, link.prepare(request.data, linkVersion))
+    return Object.assign(request, link.prepare(request.data))
   } catch (error) {
     return Object.assign(request, { data: undefined, dataError: (error as Error).message })
   }

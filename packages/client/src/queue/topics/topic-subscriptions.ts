@@ -50,7 +50,7 @@ export class TopicSubscriptions {
   async start(queue: Definition, request: Request): Promise<void> {
     const wasOpen = this.#queues.has(request.name)
     warnOfSeconds({ core: this.#core, name: request.name }, 'from', request.from)
-    const hasLevel = await checkMaySubscribe(this.#core, this.#topic, request.waitsForLevel)
+    const hasLevel = await checkMaySubscribe(this.#core, this.#topic, true)
     await queue.open()
     this.#queues.set(request.name, queue)
     try {

@@ -2,7 +2,7 @@
 // from the client.
 
 import type { Serde } from '../../serde/serde.ts'
-import { linkOf, linkVersion, optionsFor } from '../definitions/definitions.ts'
+import { linkOf } from '../definitions/definitions.ts'
 import { runningStep, stepError } from '../steps/step-function.ts'
 import type { QueueReference } from '../types/flow-types.ts'
 import type { EnqueueOptions } from '../types/state-types.ts'
@@ -43,8 +43,8 @@ export function effectsOver(host: EffectHost, steps: () => object | undefined): 
       const [effects, link] = [outsideSteps('enqueue'), linkOf(queue)]
       if (link === undefined) return effects.enqueue(queue, name, data, options)
       // The job of a definition has its name, so the other arguments come one place earlier.
-      const job = link.prepare(name, linkVersion)
-      effects.enqueue(job.queue, link.name, job.data, optionsFor(link, data as EnqueueOptions))
+      const job = link.prepare(name)
+      effects.enqueue(job.queue, link.name, job.data, link.optionsFor(data as EnqueueOptions))
     },
   }
 }
