@@ -2,8 +2,6 @@
 
 export { describeOnLeader } from './legacy/due-jobs.ts'
 export { LegacyQueue } from './legacy/legacy-queue.ts'
-export { listSchedulers, oldSchedulersOf } from './legacy/schedule.ts'
-export { countScheduled, scheduleTopicOf } from './legacy/schedule-topic.ts'
 export { TopicInspector } from './legacy/topic-inspector.ts'
 export {
   earlierJobsArrived,

@@ -5,6 +5,7 @@ import { queueTopicConfigs } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { schedulersOf } from './adding/schedulers.ts'
+import { listCronRecords } from './cluster/cron-records.ts'
 import {
   controlState,
   exists,
@@ -19,7 +20,7 @@ import {
 } from './cluster/stored-queue.ts'
 import { checkQueueName } from './common/topics.ts'
 import { summarize } from './finding/job-reader.ts'
-import { countScheduled, listSchedulers, TopicInspector } from './older-levels.ts'
+import { TopicInspector } from './older-levels.ts'
 import { describeSettings } from './setup/overrides.ts'
 import { isJobStore, leadersOf, summariesOf } from './setup/upkeep.ts'
 import type { QueueSummary } from './types/lookup-types.ts'
@@ -52,7 +53,7 @@ export class QueueInspector {
     const context = { ...address, openCore: () => core }
     // The config comes first, because it can be read while the partitions have no leader.
     const topic = { type: 'topic', name: address.topics.normal } as const
-    const [configs] = context.level.has('stores') ? await readableConfigs(core, [topic]) : []
+    const [configs] = context.isKlamm ? await readableConfigs(core, [topic]) : []
     const isStore = configs
       ? configs.get(queueTopicConfigs.store)?.value === 'true'
       : await isJobStore(context)
@@ -80,9 +81,7 @@ export class QueueInspector {
 
   async summary(): Promise<QueueSummary> {
     using leaders = await leadersOf(this.#context)
-    const context = this.#context
-    const scheduled = context.level.has('inbox') ? undefined : await countScheduled(context)
-    return await summarize({ leaders, context }, scheduled)
+    return await summarize({ leaders, context: this.#context })
   }
 
   /** The messages of a job store that have not reached other queues and partitions yet. */
@@ -92,11 +91,10 @@ export class QueueInspector {
 
   /** Includes the declared ones that an operator has removed. */
   async schedulers(limit: number): Promise<JobScheduler[]> {
-    const list = async () =>
-      this.#context.isKlamm ? await listSchedulers(this.#context, limit) : []
-    if (!this.isStore) return await list()
+    if (!this.#context.isKlamm) return []
+    if (!this.isStore) return await listCronRecords(this.#context, limit)
     using leaders = await leadersOf(this.#context)
-    return await schedulersOf({ leaders, oldSchedulers: { list } }, limit, true)
+    return await schedulersOf({ leaders, context: this.#context }, limit, true)
   }
 
   describeSettings(): Promise<SettingInfo[]> {

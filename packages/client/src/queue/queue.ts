@@ -13,7 +13,6 @@ import type { StoreHost } from './adding/store-host.ts'
 import type { JobReceipt, QueueParts } from './backend/backend.ts'
 import { DeadLetters } from './backend/dead-letters.ts'
 import type { JobSelector } from './backend/selector.ts'
-import { reportLevelWait } from './cluster/level-waits.ts'
 import { type QueueContext, readSettings } from './cluster/stored-queue.ts'
 import { inMs } from './common/durations.ts'
 import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './common/limits.ts'
@@ -196,7 +195,6 @@ export class Queue<
       ? new StoreQueue(this.#parts, opened, host)
       : new LegacyQueue(this.#parts, opened)
     closeWithCore(context, this.#backend, this.#unprepared)
-    context.level.follow(host)
     if (!opened.isStore)
       watchForUpgrade(
         context,
@@ -265,7 +263,7 @@ export class Queue<
     const options = inMs<WorkerOptions>(given)
     this.#requireOpen()
     checkNames('a worker', options, [...workerOptionNames, ...replayOptionNames])
-    if (this.#parts.state !== undefined) this[storeFor]('state').states.checkLevel('state')
+    if (this.#parts.state !== undefined) this[storeFor]('state')
     return this.#start(new Worker(this.#context, this.#backend, written(handler), options))
   }
 
@@ -696,13 +694,9 @@ export class Queue<
   /** @private A definition calls it once, also without schedulers. */
   async [declareSchedulers](schedulers: DefinedSchedulers | undefined): Promise<void> {
     const { declaring } = this.#opened
-    if (schedulers?.size && !(declaring && this.#context.level.has('declarations'))) {
-      const feature = 'the option schedulers'
-      const problem = declaring
-        ? 'they start after klamm cluster upgrade'
-        : needsStore(this.#context, feature).message
-      warnOf(this.#context, `the declared schedulers are not running: ${problem}`)
-      reportLevelWait(this.#context, 'declarations', 'the declared schedulers do not run')
+    if (schedulers?.size && declaring === undefined) {
+      const { message } = needsStore(this.#context, 'the option schedulers')
+      warnOf(this.#context, `the declared schedulers are not running: ${message}`)
     }
     if (declaring?.build === undefined) return
     const { build, isRestart } = declaring
@@ -717,8 +711,6 @@ export class Queue<
 
   /** @private A definition calls it before it starts a worker. */
   async [beforeWorker](isOwner: boolean): Promise<void> {
-    if (isOwner)
-      reportLevelWait(this.#context, 'deploys', "a part of defaults: '0.7' has no effect")
     await this.#opened.declaring?.onWorker(isOwner)
   }
 
@@ -849,7 +841,7 @@ function lazyProducer({ core }: QueueContext, lazy: { producer?: Producer }): ()
 }
 
 function checkBulkJob(job: BulkJob<unknown>): void {
-  // Releases before 0.5.0 accept a job with a further field `headers`.
+  // A job object of the application may have a field `headers` that is undefined or inherited.
   const misplaced =
     typeof job === 'object' &&
     jobOptionNames.find(name => name !== 'headers' && name in (job ?? {}))

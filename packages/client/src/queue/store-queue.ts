@@ -13,6 +13,7 @@ import type { StoreHost } from './adding/store-host.ts'
 import type { JobReceipt, QueueParts, Wait } from './backend/backend.ts'
 import type { DeadLetterSource } from './backend/dead-letters.ts'
 import type { JobSelector } from './backend/selector.ts'
+import { CronRecords } from './cluster/cron-records.ts'
 import { EraseCall } from './finding/erasure/erase-call.ts'
 import { Erasure } from './finding/erasure/erasure.ts'
 import { JobControl } from './finding/job-control.ts'
@@ -20,7 +21,6 @@ import { JobReader } from './finding/job-reader.ts'
 import { JobWaiter } from './finding/job-waiter.ts'
 import { StateReader } from './finding/state-reader.ts'
 import { StoreSelector } from './finding/store-selector.ts'
-import { oldSchedulersOf, scheduleTopicOf } from './older-levels.ts'
 import { OutputReaders } from './output/output-readers.ts'
 import type { Payloads } from './payloads/records.ts'
 import type { OpenedQueue } from './setup/setup.ts'
@@ -61,15 +61,8 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
     const leaders = new Leaders(context, host.polls)
     const operations = new Operations(leaders)
     const format = new JobFormat(parts, leaders.topic, opened.order)
-    const store: Store<Data, Result> = {
-      context,
-      leaders,
-      operations,
-      format,
-      producer,
-      oldSchedulers: oldSchedulersOf(context, producer),
-      scheduleTopic: () => scheduleTopicOf(store),
-    }
+    const cronRecords = new CronRecords(context, producer)
+    const store: Store<Data, Result> = { context, leaders, operations, format, cronRecords }
     this.topic = leaders.topic
     this.results = parts.results
     this.operations = operations

@@ -8,6 +8,7 @@ import {
   type SchedulerProblem,
 } from '@klamm/protocol/declarations'
 import { type JobOperations, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
+import { listCronRecords } from '../cluster/cron-records.ts'
 import { maxListed, maxSkippedHeartbeats } from '../common/limits.ts'
 import type { DefinedSchedulers } from '../definitions/definitions.ts'
 import { isDenied } from '../errors/errors.ts'
@@ -164,17 +165,17 @@ export class DeclaredSchedulers implements DeclaredPart {
   }
 
   async #elsewhere(): Promise<string[]> {
-    const { leaders, oldSchedulers } = this.#store
+    const { leaders, context } = this.#store
     const ids = this.schedulerIds
     if (ids.length === 0) return []
     const stored = await leaders.each(async at =>
       at === 0 ? [] : (await leaders.query(at, { op: 'declarations', ids })).existing,
     )
-    const old = await oldSchedulers.list(maxListed).catch((error: unknown) => {
+    const records = await listCronRecords(context, maxListed).catch((error: unknown) => {
       if (isDenied(error)) return []
       throw error
     })
-    const taken = new Set([...stored.flat().map(([id]) => id), ...old.map(({ id }) => id)])
+    const taken = new Set([...stored.flat().map(([id]) => id), ...records.map(({ id }) => id)])
     return ids.filter(id => taken.has(id))
   }
 }

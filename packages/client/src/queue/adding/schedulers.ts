@@ -1,8 +1,9 @@
-// The schedulers of a job store. Those of clients before 0.3.0 are in its schedule topic.
+// The schedulers of a job store. It also lists and removes the cron records of `Q.later`.
 
 import { type DescribedScheduler, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
 import { levels } from '@klamm/protocol/levels'
 import { invalid, KafkaError } from '../../errors.ts'
+import { listCronRecords } from '../cluster/cron-records.ts'
 import { deliveryMs, maxListed } from '../common/limits.ts'
 import { needsLevel, requireDeclarations } from '../errors/errors.ts'
 import { encodedHeaders } from '../payloads/job-headers.ts'
@@ -36,7 +37,7 @@ export async function setScheduler<Data>(
   const scheduler = schedulerDefinitionOf(store, id, repeat, template)
   if (context.level.has('routing')) {
     await whenDelivered(store, id, await operations.run(0, { op: 'placeScheduler', scheduler }))
-    await store.oldSchedulers.remove(id)
+    await store.cronRecords.remove(id)
   } else {
     const own = leaders.partitionOf(scheduler.rules?.group ?? id)
     await operations.run(own, { op: 'setScheduler', scheduler })
@@ -62,7 +63,7 @@ export async function removeScheduler(
   const operation = { op: 'removeScheduler', id, force: isForced || undefined } as const
   const removed = await Promise.all([
     leaders.each(async at => at !== except && operations.run(at, operation)),
-    store.oldSchedulers.remove(id),
+    store.cronRecords.remove(id),
   ])
   return removed.flat().includes(true)
 }
@@ -98,13 +99,14 @@ async function partitionWith(
   const own = answers.findIndex(({ existing }) => existing.length > 0)
   if (own !== -1) return own
   if (!(await schedulersOf(store, maxListed)).some(each => each.id === id)) return undefined
-  const problem = 'BullMQ or a client before 0.3.0 has created it, so it can only be removed'
+  const problem =
+    'BullMQ has created it, or it is a cron record of the schedule topic, so it can only be replaced or removed'
   throw invalid(`${action} scheduler ${id} of queue ${context.name} is not possible: ${problem}`)
 }
 
 /** Returns those that are due soonest among the first `limit` of each partition. */
 export async function schedulersOf(
-  store: Pick<Store, 'leaders'> & { readonly oldSchedulers: Pick<Store['oldSchedulers'], 'list'> },
+  store: Pick<Store, 'leaders' | 'context'>,
   limit: number,
   withRemoved = false,
 ): Promise<JobScheduler[]> {
@@ -120,7 +122,7 @@ export async function schedulersOf(
     } while (cursor !== undefined && found.length < limit)
     return found.map(publicForm)
   })
-  const all = [...stored.flat(), ...(await store.oldSchedulers.list(limit))]
+  const all = [...stored.flat(), ...(await listCronRecords(store.context, limit))]
   return all.sort((a, b) => a.next - b.next).slice(0, limit)
 }
 

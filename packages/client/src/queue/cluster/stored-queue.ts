@@ -63,24 +63,29 @@ export async function findQueue(
   return { core, name, topics, ...(await clusterKind(core, signal)) }
 }
 
+/** The `klamm.version` that queues and subscriptions rely on. It is checked only here. */
+const requiredLevel = 8
+
+/** Throws ERR_UNSUPPORTED_VERSION if the cluster does not support queues. */
 async function clusterKind(
   core: ClientCore,
   signal: AbortSignal | undefined,
 ): Promise<Pick<QueueContext, 'isKlamm' | 'level'>> {
   const features = await describeFeatures(core, { signal })
   const levelOf = (feature: string) => features.find(({ name }) => name === feature)?.level
-  const isKlamm = levelOf('klamm.version') !== undefined
-  const required = isKlamm ? { 'klamm.version': 3, 'share.version': 2 } : { 'share.version': 2 }
-  for (const [feature, level] of Object.entries(required)) {
+  const level = levelOf('klamm.version')
+  const isKlamm = level !== undefined
+  const required = { ...(isKlamm && { 'klamm.version': requiredLevel }), 'share.version': 2 }
+  for (const [feature, least] of Object.entries(required)) {
     const actual = levelOf(feature) ?? 0
-    if (actual >= level) continue
+    if (actual >= least) continue
     const advice = isKlamm
-      ? 'update all brokers, then run klamm cluster upgrade'
+      ? 'update all brokers to this release, or run klamm cluster upgrade'
       : 'use Apache Kafka 4.4 or newer, and raise the level with kafka-features.sh'
-    const problem = `queues require ${feature} level ${level}, but the cluster has level ${actual}`
+    const problem = `queues require ${feature} level ${least}, but the cluster has level ${actual}`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
   }
-  return { isKlamm, level: new ClusterLevel(core, levelOf('klamm.version') ?? 0) }
+  return { isKlamm, level: new ClusterLevel(core, level ?? 0) }
 }
 
 /**

@@ -59,9 +59,7 @@ export class JobControl<Data> {
     this.#adder.earlyIds.forget(id, addedAt)
     const latest = location?.unfinished && states[location.unfinished.partition]
     if (latest && !isFinished(latest)) states = [latest]
-    if (states.includes('delayed') || states.includes('blocked')) return 'removed'
-    if (states.some(state => state !== null && !isFinished(state))) return 'requested'
-    return (await this.#store.scheduleTopic()?.cancel(id)) ? 'removed' : 'requested'
+    return states.includes('delayed') || states.includes('blocked') ? 'removed' : 'requested'
   }
 
   async retry(id: string, from: string | undefined, force?: true): Promise<boolean> {
@@ -131,9 +129,8 @@ export class JobControl<Data> {
     const store = this.#store
     const addedAt = this.#adder.earlyIds.replacing(id)
     const early = store.context.level.has('earlyRemoval') && { addedAt }
-    const remove = (): Promise<boolean> => changeLatest(store, { op: 'remove', id, ...early })
     await this.#adder.sentUnlessFull(id)
-    const isRemoved = await (store.scheduleTopic()?.remove(id, remove) ?? remove())
+    const isRemoved = await changeLatest(store, { op: 'remove', id, ...early })
     if (isRemoved) this.#adder.earlyIds.forget(id, addedAt)
     return isRemoved
   }
@@ -147,8 +144,7 @@ export class JobControl<Data> {
     for (const state of states) checkOneOf('a state to drain', state ?? null, order)
     if (group !== undefined) checkLabel('group', group)
     await this.#adder.sentUnlessFull()
-    const scheduled = states.includes('delayed') ? this.#store.scheduleTopic() : undefined
-    let count = (await scheduled?.drain(group)) ?? 0
+    let count = 0
     for (const state of order.filter(each => states.includes(each)) as Bulk['state'][]) {
       count += await this.#bulk({ action: 'remove', state, group })
     }
@@ -202,13 +198,10 @@ export class JobControl<Data> {
   }
 
   async #change(operation: JobOperation<'promote' | 'update' | 'signal'>): Promise<boolean> {
-    const apply = async (): Promise<boolean> =>
-      operation.op === 'signal'
-        ? (await this.#store.operations.everywhere(operation)).includes(true)
-        : await changeLatest(this.#store, operation)
     await this.#adder.sentUnlessFull(operation.id)
-    const scheduled = this.#store.scheduleTopic()
-    return (await apply()) || ((await scheduled?.adopt(operation.id)) === true && (await apply()))
+    return operation.op === 'signal'
+      ? (await this.#store.operations.everywhere(operation)).includes(true)
+      : await changeLatest(this.#store, operation)
   }
 
   async #bulk(bulk: Bulk): Promise<number> {

@@ -19,8 +19,7 @@ import { whenPrepared } from '../backend/preparing.ts'
 import { endError } from '../errors/errors.ts'
 import { checkLabel, limitOf } from '../options/options.ts'
 import { bytesOf, referenceTo, tryDecode } from '../store/job-format.ts'
-import { type PageSource, pageAcross } from '../store/merged-pages.ts'
-import type { ScheduleFilter, ScheduleTopic } from '../store/schedule-topic.ts'
+import { pageAcross } from '../store/merged-pages.ts'
 import type { Store } from '../store/store.ts'
 import type {
   JobDetails,
@@ -32,22 +31,17 @@ import type {
 import type { DeadLetter, DelayedJob, JobCounts, JobStatus, WaitingJob } from '../types/types.ts'
 
 type ListQuery = Omit<JobQuery<'list'>, 'op'>
-type ListedJob = JobQueries['list'][1]['items'][number] & {
-  /** Undefined for a job in the schedule topic, whose `number` is its offset. */
-  readonly partition?: number | undefined
-}
+type ListedJob = JobQueries['list'][1]['items'][number] & { readonly partition: number }
 
-/** A filter that differs between the places where jobs are. */
+/** A filter that differs between partitions. */
 interface Narrowing {
   readonly rounds: number
-  readonly scheduled: ScheduleFilter
   readonly criteria: (partition: number) => JobCriteria
 }
 
 export interface FoundJob {
   readonly job: DescribedJob
-  /** Undefined for a job in the schedule topic. */
-  readonly partition: number | undefined
+  readonly partition: number
 }
 
 export function isFinished(state: JobState | null): boolean {
@@ -64,22 +58,12 @@ export class JobReader<Data, Result> {
   /** Finds the latest job with an id; one that is not finished comes first. */
   async find(id: string, parts: readonly JobPart[] = []): Promise<FoundJob | undefined> {
     const { leaders } = this.#store
-    const stored = async (): Promise<FoundJob | undefined> => {
-      const found = await leaders.each(async partition => {
-        const [job] = await leaders.query(partition, { op: 'find', ids: [id], parts })
-        return job ? [{ job, partition }] : []
-      })
-      const rank = ({ job }: FoundJob): number =>
-        job.isOutdated ? 2 : Number(isFinished(job.state))
-      return found.flat().sort((a, b) => rank(a) - rank(b) || b.job.addedAt - a.job.addedAt)[0]
-    }
-    const scheduled = this.#store.scheduleTopic()
-    const found = await stored()
-    if (scheduled === undefined || (found && !isFinished(found.job.state))) return found
-    const job = await scheduled.find(id)
-    if (job !== undefined) return { job, partition: undefined }
-    // The job may have moved from the schedule topic to the store in between.
-    return found ?? (await stored())
+    const found = await leaders.each(async partition => {
+      const [job] = await leaders.query(partition, { op: 'find', ids: [id], parts })
+      return job ? [{ job, partition }] : []
+    })
+    const rank = ({ job }: FoundJob): number => (job.isOutdated ? 2 : Number(isFinished(job.state)))
+    return found.flat().sort((a, b) => rank(a) - rank(b) || b.job.addedAt - a.job.addedAt)[0]
   }
 
   async job(id: string): Promise<JobDetails<Data, Result> | undefined> {
@@ -185,7 +169,7 @@ export class JobReader<Data, Result> {
   }
 
   async summary(): Promise<QueueSummary> {
-    return await summarize(this.#store, await this.#store.scheduleTopic()?.count())
+    return await summarize(this.#store)
   }
 
   async #all(query: ListQuery): Promise<ListedJob[]> {
@@ -205,9 +189,6 @@ export class JobReader<Data, Result> {
     const { leaders } = this.#store
     const { state, order } = query
     const limit = Math.min(query.limit, jobLimits.items)
-    const topic = (state ?? 'delayed') === 'delayed' ? this.#store.scheduleTopic() : undefined
-    const scheduled: PageSource<ListedJob> = async cursor =>
-      (await topic?.list(narrowing?.scheduled ?? query, cursor, limit)) ?? { items: [] }
     const fetch = async (partition: number, cursor: string | undefined) => {
       const own = { ...query, ...narrowing?.criteria(partition), limit, cursor }
       const page = await leaders.query(partition, { ...own, op: 'list' })
@@ -222,18 +203,15 @@ export class JobReader<Data, Result> {
       return byPriority || (order === 'newest' ? timeOf(b) - timeOf(a) : timeOf(a) - timeOf(b))
     }
     const options = { limit: query.limit, cursor: query.cursor, compare, rounds: narrowing?.rounds }
-    return pageAcross<ListedJob>(leaders, fetch, options, [scheduled])
+    return pageAcross<ListedJob>(leaders, fetch, options)
   }
 }
 
-/** `scheduled` is counted first, so that a job that moves is counted twice rather than missed. */
-export async function summarize(
-  { leaders, context }: Pick<Store, 'leaders' | 'context'>,
-  scheduled: Awaited<ReturnType<ScheduleTopic['count']>> | undefined,
-): Promise<QueueSummary> {
+export async function summarize({
+  leaders,
+  context,
+}: Pick<Store, 'leaders' | 'context'>): Promise<QueueSummary> {
   const all = await leaders.each(partition => leaders.query(partition, { op: 'summary' }))
-  const counts = sums(all.map(each => each.counts))
-  const dueTimes = [...all.map(each => each.nextDueAt), scheduled?.nextDueAt]
   const errors = all.flatMap(({ lastError }) => lastError ?? [])
   const limits = all[0]?.limits
   const stuck = stuckAcross(all, context.core.env.clock.wallMs())
@@ -242,10 +220,10 @@ export async function summarize(
   const heldAfterCrash = all.flatMap(each => each.heldAfterCrash ?? []).slice(0, maxCrashHolds)
   const withWaiting = all.filter(each => each.counts.waiting > 0)
   return {
-    counts: { ...counts, delayed: counts.delayed + (scheduled?.jobs ?? 0) },
+    counts: sums(all.map(each => each.counts)),
     ...sums(all.map(({ retrying, bytes }) => ({ retrying, bytes }))),
     oldestWaitingAt: earliest(all.map(each => each.oldestWaitingAt)),
-    nextDueAt: earliest(dueTimes),
+    nextDueAt: earliest(all.map(each => each.nextDueAt)),
     paused: all.some(({ isPaused }) => isPaused),
     heldBy: withWaiting.every(({ heldBy }) => heldBy !== undefined)
       ? withWaiting[0]?.heldBy

@@ -7,7 +7,6 @@ import {
   type Criteria,
   checkCriteria,
   type JobSelector,
-  type JobTally,
   type Listing,
   numbersIn,
   packed,
@@ -17,18 +16,16 @@ import {
   unpacked,
 } from '../backend/selector.ts'
 import { requireLevel } from '../errors/errors.ts'
-import { cursorOf, type Position, positionsIn } from '../store/merged-pages.ts'
+import { cursorOf, positionsIn } from '../store/merged-pages.ts'
 import type { Store } from '../store/store.ts'
 import type { JobControl } from './job-control.ts'
 import type { JobReader } from './job-reader.ts'
 
-/** The end offset of the schedule topic, and the mark of each partition. Cursors follow it. */
-type Snapshot = readonly [scheduleEnd: number, ...marks: JobMark[]]
+/** The mark of each partition. Cursors follow it. */
+type Snapshot = readonly JobMark[]
 
 /** The requests to each partition for one call of `list`. Few, so a caller can stop in time. */
 const listRounds = 2
-
-const scheduledPerStep = 200
 
 export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
   readonly #store: Store<Data, Result>
@@ -57,14 +54,13 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
       { state, order, parts, limit, cursor },
       {
         rounds: listRounds,
-        scheduled: { ...listing, endOffset: snapshot?.[0] },
         // A partition that is newer than the snapshot has no selected job.
-        criteria: at => criteriaIn(listing, at, snapshot && (markOf(snapshot, at) ?? [0, 0])),
+        criteria: at => criteriaIn(listing, at, snapshot && (snapshot[at] ?? [0, 0])),
       },
     )
     await format.prepareListed(page.items)
     const jobs = page.items.map(job => {
-      const { partition = 't', number } = job
+      const { partition, number } = job
       const ref =
         context.level.has('filters') && number !== undefined ? refOf(partition, number) : undefined
       const { bullmqOptions } = job
@@ -84,8 +80,8 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
     const given = snapshotOf(selection)
     const positions = positionsIn(cursor)
     const countIn = async (partition: number) => {
-      const mark = given && markOf(given, partition)
-      const position = positions[partition + 1] ?? 0
+      const mark = given?.[partition]
+      const position = positions[partition] ?? 0
       if (position === 1 || (given !== undefined && mark === undefined)) return undefined
       const query = { selection: selectionIn(selection, partition, mark), byError }
       return await leaders.query(partition, {
@@ -94,18 +90,10 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
         cursor: position || undefined,
       })
     }
-    const scheduleEnd = given?.[0] ?? (await this.#store.scheduleTopic()?.endFor(selection)) ?? 0
     const pages = await leaders.each(countIn)
-    const snapshot: Snapshot = given ?? [
-      scheduleEnd,
-      ...pages.map(page => page?.mark ?? ([0, 0] as const)),
-    ]
-    const scheduled = await this.#scheduled(selection, snapshot, positions[0] ?? 0)
-    const tallies: JobTally[] = [
-      { counts: { delayed: scheduled.items.length }, errors: [] },
-      ...pages.filter(page => page !== undefined),
-    ]
-    const next = [scheduled, ...pages].map(page => page?.cursor ?? 1)
+    const snapshot = given ?? pages.map(page => page?.mark ?? ([0, 0] as const))
+    const tallies = pages.filter(page => page !== undefined)
+    const next = pages.map(page => page?.cursor ?? 1)
     return { tallies, snapshot: packed(snapshot), cursor: cursorOf(next) }
   }
 
@@ -121,43 +109,25 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
     const given = positionsIn(cursor)
     const positions = snapshot.map((_, i) => given[i] ?? 0)
     const total = { done: 0, failed: 0, reason: undefined as string | undefined }
-    const changeInSchedule = async (): Promise<void> => {
-      const page = await this.#scheduled(selection, snapshot, positions[0] ?? 0)
-      const results = await Promise.allSettled(page.items.map(job => job.change(action)))
-      total.done += results.filter(each => each.status === 'fulfilled' && each.value).length
-      for (const each of results) if (each.status === 'rejected') throw each.reason
-      positions[0] = page.cursor ?? 1
-    }
     const changeIn = async (partition: number): Promise<void> => {
-      const position = positions[partition + 1]
+      const position = positions[partition]
       if (position === 1) return
       const step = await operations.run(partition, {
         op: 'change',
         action,
-        selection: selectionIn(selection, partition, markOf(snapshot, partition)),
+        selection: selectionIn(selection, partition, snapshot[partition]),
         cursor: position || undefined,
       })
       total.done += step.done
       total.failed += step.failed
       total.reason ??= step.reason
-      positions[partition + 1] = step.cursor ?? 1
+      positions[partition] = step.cursor ?? 1
       if (action === 'retry' && step.done > 0) await this.#control.retriesReported(partition)
     }
     // The other partitions are counted although one fails.
-    const results = await Promise.allSettled([
-      changeInSchedule(),
-      ...snapshot.slice(1).map((_, partition) => changeIn(partition)),
-    ])
+    const results = await Promise.allSettled(snapshot.map((_, partition) => changeIn(partition)))
     const error: unknown = results.find(each => each.status === 'rejected')?.reason
     return { ...total, cursor: cursorOf(positions), error }
-  }
-
-  async #scheduled(selection: Selection, snapshot: Snapshot, position: Position) {
-    const topic = selection.states.includes('delayed') ? this.#store.scheduleTopic() : undefined
-    if (topic === undefined || position === 1 || snapshot[0] === 0)
-      return { items: [], cursor: undefined }
-    const filter = { ...selection, endOffset: snapshot[0] }
-    return await topic.list(filter, position || undefined, scheduledPerStep)
   }
 }
 
@@ -172,12 +142,8 @@ function selectionIn(given: Selection, partition: number, mark: JobMark | undefi
 
 function snapshotOf({ snapshot }: Criteria): Snapshot | undefined {
   if (snapshot === undefined) return undefined
-  return unpacked<Snapshot>('snapshot', snapshot, ([end, ...marks]) => {
+  return unpacked<Snapshot>('snapshot', snapshot, marks => {
     const isMark = (mark: JobMark): boolean => mark.length === 2 && mark.every(Number.isSafeInteger)
-    return Number.isSafeInteger(end) && marks.length > 0 && marks.every(isMark)
+    return marks.length > 0 && marks.every(isMark)
   })
-}
-
-function markOf(snapshot: Snapshot, partition: number): JobMark | undefined {
-  return snapshot[partition + 1] as JobMark | undefined
 }

@@ -5,6 +5,7 @@
 import { invalid } from '../../errors.ts'
 import type { JobReceipt, QueueParts, Wait } from '../backend/backend.ts'
 import type { JobSelector } from '../backend/selector.ts'
+import { listCronRecords } from '../cluster/cron-records.ts'
 import type { QueueContext } from '../cluster/stored-queue.ts'
 import { needsKlamm } from '../errors/errors.ts'
 import { schedulerPrefix } from '../payloads/records.ts'
@@ -27,7 +28,7 @@ import { countDueJobs, listDueJobs } from './due-jobs.ts'
 import { JobWatcher, type WatchedJob } from './events/job-watcher.ts'
 import { JobCanceller } from './job-canceller.ts'
 import { JobProducer } from './job-producer.ts'
-import { countDelayed, listDelayed, listSchedulers, removeScheduled } from './schedule.ts'
+import { countDelayed, listDelayed, removeScheduled } from './schedule.ts'
 import { ShareSource } from './share-source.ts'
 
 export class LegacyQueue<Data, Result> implements Backend<Data, Result> {
@@ -112,7 +113,7 @@ export class LegacyQueue<Data, Result> implements Backend<Data, Result> {
   }
 
   async schedulers(limit: number): Promise<JobScheduler[]> {
-    return this.#context.isKlamm ? await listSchedulers(this.#context, limit) : []
+    return this.#context.isKlamm ? await listCronRecords(this.#context, limit) : []
   }
 
   source(worker: WorkerParts<Data, Result>): JobSource {

@@ -4,7 +4,6 @@
 import { queueGroupConfigs } from '@klamm/protocol'
 import { invalid } from '../../errors.ts'
 import { exists, type QueueContext, type TopicStates } from '../cluster/stored-queue.ts'
-import { needsLevel } from '../errors/errors.ts'
 import { checkOrderOrPriorities, concurrencyOf, isOrdered } from '../options/settings.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
 import type { Stored } from './existing-topics.ts'
@@ -46,7 +45,7 @@ export function withoutConflicts<Options extends SettingOptions & Pick<QueueOpti
       return false
     }
   }
-  const { ordered, priorities, partitions, concurrency, retention } = options
+  const { ordered, priorities, partitions, concurrency } = options
   if (ordered === false && stored.configs.group?.get(queueGroupConfigs.state)?.value === 'true') {
     problems.ordered = `queue ${context.name} has state, so it stays ordered`
   }
@@ -61,10 +60,6 @@ export function withoutConflicts<Options extends SettingOptions & Pick<QueueOpti
     fitting.partitions = undefined
   // It is stored anyway: one job in each partition is the nearest to it.
   fits('concurrency', { concurrency })
-  if (retention && context.level.has('stores') && !context.level.has('retention')) {
-    problems.retention = needsLevel('retention', 'the queue option retention').message
-    fitting.retention = undefined
-  }
   return { ...options, ...fitting }
 }
 

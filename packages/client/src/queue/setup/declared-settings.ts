@@ -59,7 +59,7 @@ export class DeclaredSettings implements DeclaredPart {
     this.#definition = definition
     this.#order = order
     this.#topics = topics
-    this.#isNew = state === undefined && context.level.has('declarations')
+    this.#isNew = state === undefined
     this.#known = state
   }
 

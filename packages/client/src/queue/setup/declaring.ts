@@ -84,11 +84,9 @@ export class Declaring {
   }
 
   async add(part: DeclaredPart, signal?: AbortSignal): Promise<void> {
-    const { level } = this.#context
     for (const [name, value] of part.values) {
       noteDeclaration(this.#own, name, value, this.#process.ageMs())
     }
-    if (!level.has('declarations')) return this.#keep(part)
     await unlessAborted(this.#applyNow(part), signal)
   }
 
@@ -108,7 +106,7 @@ export class Declaring {
 
   /** Applies the parts without waiting for the next heartbeat. */
   async refresh(): Promise<void> {
-    if (this.#parts.size === 0 || !this.#context.level.has('declarations')) return
+    if (this.#parts.size === 0) return
     const parts = [...this.#parts]
     const round = this.#round(parts.flatMap(({ schedulerIds = [] }) => schedulerIds))
     for (const part of parts) {
@@ -127,16 +125,14 @@ export class Declaring {
    */
   onWorker(isOwner = false): Promise<unknown> {
     if (this.#withWorker !== undefined) return this.#withWorker
-    const { core, level } = this.#context
+    const { core } = this.#context
     if (this.build !== undefined || this.#own.worker === undefined) this.#own.worker = { isOwner }
     const parts = [...this.#parts].concat(this.#ofCall ?? [])
     const waiting = parts.filter(({ needsWorker }) => needsWorker)
     const applied = Promise.all(
       waiting.map(part => this.#applyNow(part).catch(error => this.#failed(part, error))),
     )
-    const isRecorded = (part: DeclaredPart): boolean =>
-      level.has('deploys') ? part.values.size > 0 : !!part.schedulerIds?.length
-    if (parts.some(isRecorded)) {
+    if (parts.some(({ values }) => values.size > 0)) {
       const recorded = applied.then(() => this.refresh())
       // An owner must be recorded before it works: it may be gone by its first heartbeat.
       if (isOwner) this.#withWorker = waitAtMost(recorded, core.env.clock, declareWaitMs.changed)
@@ -225,7 +221,7 @@ export class Declaring {
 
   #declarer(since: number, now: number): Declarer {
     const [{ worker }, by] = [this.#own, { process: this.#process.id, since, build: this.build }]
-    if (worker === undefined || !this.#context.level.has('deploys')) return by
+    if (worker === undefined) return by
     return { ...by, workerSince: since, ...(worker.isOwner && { since: now, isOwner: true }) }
   }
 

@@ -58,7 +58,7 @@ export async function planTakeover(
   stored: Stored,
   { takeOver, createsStore, signal }: Wanted,
 ): Promise<Takeover> {
-  const { core, name, topics, level } = context
+  const { core, name, topics } = context
   const roles = foreignRoles(context, stored)
   let hasWorked = false
   for (const role of roles) {
@@ -77,7 +77,6 @@ export async function planTakeover(
     if (!createsStore || !configs || isOwned || isCompacted || role === 'high' || role === 'low') {
       throw refusal('; choose another name')
     }
-    if (!level.has('inbox')) throw refusal('; choose another name, or run klamm cluster upgrade')
     const groups = role === 'dead' ? [] : await groupsConsuming(context, topic, { signal })
     if (role === 'normal') hasWorked = groups.includes(topic)
     if (takeOver) continue

@@ -40,7 +40,7 @@ export function orderOf(
 export function warnOfDirectOverride(context: QueueContext, options: Options): void {
   if (!options.isOverride || valuesOf(options, context.topics).size === 0) return
   const needs =
-    'a lasting override needs a job store, klamm.version 7, and DescribeConfigs and AlterConfigs on its group'
+    'a lasting override needs a Klamm cluster, and DescribeConfigs and AlterConfigs on its group'
   warnOf(context, `the next process that declares these settings replaces them: ${needs}`)
 }
 
@@ -78,7 +78,6 @@ export async function declareSettings(
     if (usesRule) await override(context, stored, options)
     return undefined
   }
-  if (build === undefined && !context.level.has('declarations')) return undefined
   const state = usesRule ? stateOf(stored.configs) : undefined
   const declaring = new Declaring(context, build, state?.sources.newest?.by.build)
   // An operator may replace whatever a worker may.

@@ -5,7 +5,6 @@ import type { Declarations } from '@klamm/protocol/declarations'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, mustBe } from '../../option-checks.ts'
 import { exists, notFound, type QueueContext, topicStates } from '../cluster/stored-queue.ts'
-import { requireDeclarations } from '../errors/errors.ts'
 import { checkNames } from '../options/options.ts'
 import { checkSettings } from '../options/settings.ts'
 import type { SettingInfo, SettingName, SettingOverrides } from '../types/setting-types.ts'
@@ -34,7 +33,6 @@ export async function overrideSettings(
 ): Promise<void> {
   checkNames('overrideSettings', settings, overridable)
   checkSettings(settings, checkNames)
-  await requireDeclarations(context, 'overriding a setting')
   checkConcurrency(context.name, { states: await topicStates(context), configs: {} }, settings)
   await writeOverrides(context, settings)
 }
@@ -52,14 +50,14 @@ export function clearOverrides(
   context: QueueContext,
   names: readonly SettingName[],
 ): Promise<SettingName[]> {
-  return change(context, names, 'clearing an override', rule.clearOverrides)
+  return change(context, names, rule.clearOverrides)
 }
 
 export function removeSettings(
   context: QueueContext,
   names: readonly SettingName[],
 ): Promise<SettingName[]> {
-  return change(context, names, 'removing a setting', state => {
+  return change(context, names, state => {
     const declared = names.find(name => state.sources.newest?.names.includes(name))
     if (declared === undefined) return rule.remove(state, names)
     const advice = `delete it there first${declared === 'ordered' ? '' : ', or override it'}`
@@ -72,12 +70,10 @@ export function removeSettings(
 async function change(
   context: QueueContext,
   names: readonly SettingName[],
-  what: string,
   decide: typeof rule.remove,
 ): Promise<SettingName[]> {
   if (!Array.isArray(names)) throw mustBe('the names of the settings', 'an array', names)
   for (const name of names) checkOneOf('the name of a setting', name ?? null, reversibleNames)
-  await requireDeclarations(context, what)
   const { writes } = await updateSettings(context, {
     by: 'operator',
     decide: state => decide(state, names),
@@ -95,7 +91,7 @@ export async function describeSettings(
   const { newest } = state.sources
   let running = noDeclarations
   let problems: string[] = []
-  if (isStore && context.level.has('declarations')) {
+  if (isStore) {
     using leaders = await leadersOf(context)
     running = await leaders.query(0, { op: 'declarations' })
     problems = running.schedulers?.problems.map(([id, problem]) => `${id}: ${problem}`) ?? []

@@ -38,7 +38,7 @@ import {
   queueNameOf,
   topicsOf,
 } from '../common/topics.ts'
-import { hasCode, isDenied, needsLevel, needsStore } from '../errors/errors.ts'
+import { hasCode, isDenied, needsStore } from '../errors/errors.ts'
 import {
   type Configs,
   givenGroupConfigs,
@@ -59,7 +59,7 @@ import {
   takeOverTopics,
 } from './existing-topics.ts'
 import { declareSettings, irreversiblePart, orderOf, warnOfDirectOverride } from './opening-rule.ts'
-import { checkRetention, setDeadLetterRetention, setRetention } from './topic-retention.ts'
+import { setDeadLetterRetention, setRetention } from './topic-retention.ts'
 import { copyRules, isJobStore, summariesOf } from './upkeep.ts'
 
 type SetupOptions = SettingOptions &
@@ -94,10 +94,9 @@ export async function locate(
 ): Promise<FoundQueue> {
   const { signal, create = true } = options
   const found = await findQueue(core, name, signal)
-  if (!found.level.has('stores') && !isPlainName(name)) {
+  if (!found.isKlamm && !isPlainName(name)) {
     const rule = "1 to 200 letters, digits, '.', '_' or '-', starting with a letter or digit"
-    const advice = found.isKlamm ? '; other names need klamm cluster upgrade' : ''
-    throw invalid(`the name of a queue must be ${rule}, got ${formatValue(name)}${advice}`)
+    throw invalid(`the name of a queue must be ${rule}, got ${formatValue(name)}`)
   }
   const escaped = escapedTopicOf(name)
   const mayEscape = found.topics.normal === name && escaped.length <= maxTopicLength
@@ -105,8 +104,8 @@ export async function locate(
   return (await collides(found, signal)) ? { ...found, topics: topicsOf(escaped) } : found
 }
 
-function wantsStore({ level, name, topics }: FoundQueue, { legacy }: SetupOptions): boolean {
-  return level.has('stores') && (topics.normal !== name || legacy !== true)
+function wantsStore({ isKlamm, name, topics }: FoundQueue, { legacy }: SetupOptions): boolean {
+  return isKlamm && (topics.normal !== name || legacy !== true)
 }
 
 /** Kafka refuses a topic that differs from an existing one only in `.` and `_`. */
@@ -126,7 +125,6 @@ export async function setUp(
   const { core, name, topics, isKlamm } = context
   const addsState = wanted.state !== undefined && wanted.create !== false
   if (addsState && !isKlamm) throw needsStore(context, 'the queue option state')
-  if (addsState && !context.level.has('state')) throw needsLevel('state', 'the queue option state')
   const asked = addsState ? { ...wanted, ordered: true } : wanted
   const { signal, create = true } = asked
   const stored = await readStored(context, create, signal)
@@ -143,7 +141,7 @@ export async function setUp(
   if (!isNew && configs.normal === undefined) isStore = await isJobStore(context, signal)
   const setting = addsState ? 'state' : storeOnlySetting(options)
   if (setting !== undefined && !isStore) throw needsStore(context, `the queue option ${setting}`)
-  const hasRecord = isStore && configs.group !== undefined && context.level.has('declarations')
+  const hasRecord = isStore && configs.group !== undefined
   const usesRule = hasRecord && !isNew && !isPlain
   const direct = usesRule ? irreversiblePart(options) : options
   const given = givenGroupConfigs(topics, direct, isKlamm)
@@ -209,7 +207,6 @@ async function apply(
     if (!problems || !isTolerable(error)) throw error
     problems[setting] = error.message
   }
-  await checkRetention(context, options)
   const isNew = states.normal === 'missing'
   if (isNew || options.takeover.roles.includes('normal')) await checkGroupIsFree(context, signal)
   await createMissing(context, states, ['dead'], options)
@@ -231,7 +228,7 @@ async function apply(
     changes[queueGroupConfigs.ordered] === true
   await change(grows ? others : changes).catch(isNeeded ? undefined : tolerate('the settings'))
   // Only older clients use the control topic of a store, and the brokers create it for them.
-  const needsControl = !(options.isStore && context.level.has('controlOnDemand'))
+  const needsControl = !options.isStore
   const control = needsControl ? { control: await controlState(context, { signal }) } : {}
   await createMissing(context, { ...states, ...control }, ['normal', 'events', 'control'], options)
   if (isKlamm) await createMissing(context, states, ['later'], options)

@@ -1,10 +1,7 @@
 // Applies the options `retention` and `deadLetterRetention`, which are `retention.ms` of topics.
 
 import { controlTopicConfigs } from '@klamm/protocol'
-import { levels } from '@klamm/protocol/levels'
 import { alterConfigs } from '../../admin/configs.ts'
-import { describeFeatures } from '../../admin/features.ts'
-import { KafkaError } from '../../errors.ts'
 import { controlState, exists, type QueueContext } from '../cluster/stored-queue.ts'
 import { isDenied } from '../errors/errors.ts'
 import type { StoredConfigs } from '../options/settings.ts'
@@ -16,20 +13,6 @@ interface Wanted {
   readonly isStore?: boolean
   readonly validateOnly?: boolean
   readonly signal?: AbortSignal | undefined
-}
-
-/** Throws if the cluster could delete the records earlier. */
-export async function checkRetention(
-  { core }: QueueContext,
-  { retention, signal }: Wanted,
-): Promise<void> {
-  if (!retention) return
-  const features = await describeFeatures(core, { signal })
-  const level = features.find(({ name }) => name === 'klamm.version')?.level ?? 0
-  if (level >= levels.retention) return
-  const problem = `the queue option retention needs klamm.version ${levels.retention}, but the cluster has ${level}`
-  const advice = 'update all brokers, then run klamm cluster upgrade'
-  throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
 }
 
 /** For a job store whose record of sources cannot take them: topics have their own ACLs. */
@@ -89,10 +72,9 @@ export async function writeDeadLetterRetention(
   ms: number,
   { isStore, signal, validateOnly = false }: Wanted,
 ): Promise<void> {
-  const { core, topics, level } = context
+  const { core, topics } = context
   const ofControl = { 'retention.ms': controlTopicConfigs(ms)['retention.ms'] }
-  const hasControl =
-    !(isStore && level.has('controlOnDemand')) || exists(await controlState(context, { signal }))
+  const hasControl = !isStore || exists(await controlState(context, { signal }))
   const control = { type: 'topic', name: topics.control, configs: ofControl } as const
   const dead = { type: 'topic', name: topics.dead, configs: { 'retention.ms': ms } } as const
   await alterConfigs(

@@ -12,7 +12,7 @@ import { Polls } from '../store/polls.ts'
 
 /** Asks the queue's leader, which needs no permission to read configs. */
 export async function isJobStore(context: QueueContext, signal?: AbortSignal): Promise<boolean> {
-  if (!context.level.has('stores')) return false
+  if (!context.isKlamm) return false
   using leaders = await leadersOf(context)
   return await settleOne(context.core, `opening queue ${context.name}`, { signal }, async () => {
     try {

@@ -7,7 +7,7 @@ import { maxPageRounds } from '../common/limits.ts'
 import type { Leaders } from './leaders.ts'
 
 /** Fetches a page. An item's cursor continues after the item. */
-export type PageSource<Item> = (cursor: string | undefined) => Promise<Page<Item>>
+type PageSource<Item> = (cursor: string | undefined) => Promise<Page<Item>>
 
 export interface MergeOptions<Item> {
   readonly limit: number
@@ -20,7 +20,7 @@ export interface MergeOptions<Item> {
 }
 
 /** The start, the end, or a cursor of the source. */
-export type Position = 0 | 1 | string
+type Position = 0 | 1 | string
 
 interface Reading<Item> {
   readonly fetch: PageSource<Item>
@@ -30,17 +30,14 @@ interface Reading<Item> {
   afterItems: Position
 }
 
-/** Merges the pages of all partitions and of the `others`, which come first in the cursor. */
+/** Merges the pages of all partitions. */
 export function pageAcross<Item extends { readonly cursor: string }>(
   leaders: Leaders,
   fetch: (partition: number, cursor: string | undefined) => Promise<Page<Item>>,
   options: MergeOptions<Item>,
-  others: readonly PageSource<Item>[] = [],
 ): Promise<Page<Item>> {
   const sourceOf = (_: unknown, at: number): PageSource<Item> => fetch.bind(undefined, at)
-  return leaders.withCount(length =>
-    mergedPage([...others, ...Array.from({ length }, sourceOf)], options),
-  )
+  return leaders.withCount(length => mergedPage(Array.from({ length }, sourceOf), options))
 }
 
 async function mergedPage<Item extends { readonly cursor: string }>(

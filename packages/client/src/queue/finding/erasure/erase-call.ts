@@ -7,13 +7,13 @@ import type { ClientCore } from '../../../core.ts'
 import { invalid, KafkaError } from '../../../errors.ts'
 import { pause } from '../../../network/retry.ts'
 import { checkOneOf, formatValue, mustBe, positiveMs } from '../../../option-checks.ts'
+import type { CronRecords } from '../../cluster/cron-records.ts'
 import type { QueueContext } from '../../cluster/stored-queue.ts'
 import { queueNameOf, topicsOf } from '../../common/topics.ts'
 import { hasCode } from '../../errors/errors.ts'
 import { checkJobId, checkLabel, checkNames } from '../../options/options.ts'
 import { Leaders } from '../../store/leaders.ts'
 import { Operations } from '../../store/operations.ts'
-import type { OldSchedulers } from '../../store/schedule-topic.ts'
 import type { Store } from '../../store/store.ts'
 import type { EraseOptions, EraseResult, EraseTarget } from '../../types/lookup-types.ts'
 import { RemainingCopies } from './remaining-copies.ts'
@@ -30,7 +30,7 @@ export class EraseCall implements Disposable {
   readonly options: EraseOptions
   readonly erased: Erased
   /** Of the queue on which it was called. In other queues it erases only by id. */
-  readonly oldSchedulers: OldSchedulers
+  readonly cronRecords: CronRecords
   readonly remaining = new RemainingCopies()
   /** The topic and id of each child that it has begun to erase. Reused ids can form a cycle. */
   readonly children = new Set<string>()
@@ -60,7 +60,7 @@ export class EraseCall implements Disposable {
     }
     this.#store = store
     this.core = store.context.core
-    this.oldSchedulers = store.oldSchedulers
+    this.cronRecords = store.cronRecords
     this.erased = erasedOf(target)
     this.options = options
     this.#endMs = this.nowMs + positiveMs('timeoutMs', timeoutMs, defaultTimeoutMs)

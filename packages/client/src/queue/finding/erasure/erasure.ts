@@ -191,7 +191,7 @@ export class Erasure {
   async #deleteOldSchedulers(): Promise<void> {
     const { by, values } = this.#erased
     await this.#awaitTransactions(this.#store.context.topics.later)
-    if (by !== 'id') await this.#call.oldSchedulers.removeWithKeys(values)
+    if (by !== 'id') await this.#call.cronRecords.removeWithKeys(values)
   }
 
   /** Follows the way of a produced job. Resolves with the offsets that the stores must reach. */
