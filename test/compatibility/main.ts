@@ -1,34 +1,30 @@
-// Records the checked-out commit as a release: its public surface, and the data that it writes.
+// Records the data that the checked-out commit writes, as that of a release.
 // Usage: npm run suite -- record-release VERSION. The files go to
 // test/compatibility/releases/VERSION.
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
 import { repositoryRoot } from '../../scripts/repository.ts'
 import { freePorts } from '../integration/free-ports.ts'
-import { installedCommand } from '../integration/package/installed.ts'
 import { writeBackup, writeRecovered } from './backup-contents.ts'
 import { clusterSpec, contentsOf, fill, provisionSpec, users } from './contents.ts'
 import { coordinatorConfig, coordinatorContents, fillCoordinators } from './coordinator-contents.ts'
-import { currentSurface } from './current-surface.ts'
 import { writeLimited } from './limited-contents.ts'
 import { fillMsk, mskContents, withMsk } from './msk-contents.ts'
 import { outboxStatements } from './outbox-contents.ts'
 import { fillQueues, queueContents } from './queue-contents.ts'
-import { isAfterRecorded, surfaceFile } from './recorded-surface.ts'
 import { instanceNames } from './service-contents.ts'
-import { packDeclarations } from './wrappers/application.ts'
 
 const [name = ''] = process.argv.slice(2)
 const release = join(import.meta.dirname, 'releases', name)
-if (!/^\w[\w.-]*$/.test(name) || !isAfterRecorded(name)) {
-  throw new Error(`the argument must name a release after the recorded ones, got '${name}'`)
+if (!/^\w[\w.-]*$/.test(name) || existsSync(release)) {
+  throw new Error(`the argument must name a release that is not recorded yet, got '${name}'`)
 }
 
 // Failed jobs store their stack traces, which would name this machine's paths.
@@ -54,6 +50,8 @@ try {
     deploys: runUntilKilled('deploy-contents.ts', join(scratch, 'deployed')),
     builds: writeBuilds(),
     leased: runUntilKilled('lineage-contents.ts', join(scratch, 'leased')),
+    replays: runUntilKilled('replay-contents.ts', join(scratch, 'replays')),
+    shareQueues: await writeShareQueues(),
     limited: await writeLimited(join(scratch, 'limited')),
     benchmark: writeBaseline(),
     backup: await writeBackup(join(scratch, 'backup')),
@@ -61,9 +59,7 @@ try {
   }
   writeRecovered(join(scratch, 'service', instanceNames[0]), join(scratch, 'recovered'))
   mkdirSync(release, { recursive: true })
-  writeFileSync(join(release, 'surface.txt'), surfaceFile(name, await currentSurface()))
   writeFileSync(join(release, 'contents.json'), `${JSON.stringify(contents, null, 2)}\n`)
-  packDeclarations(dirname(await installedCommand()), join(release, 'types.tar.gz'))
   const options = [
     '--exclude=*.log',
     '--exclude=*.pem',
@@ -104,6 +100,21 @@ async function writeFeatures(): Promise<unknown> {
   const coordinators = await coordinatorContents(kafka)
   await Promise.all([1, 2, 3].map(brokerId => cluster.kill(brokerId)))
   return { recordedAtMs: Date.now(), jobIds, queues, coordinators }
+}
+
+/** Queues that were never upgraded to job stores, with the results of their finished jobs. */
+async function writeShareQueues(): Promise<unknown> {
+  const spec = clusterSpec(join(scratch, 'share-queues'), 'fsync')
+  await using cluster = await startCluster({ ...spec, mode: 'process' })
+  await cluster.ready()
+  const kafka = cluster.client({ logger: 'silent' })
+  const queue = (name: string, options: object) => kafka.queue(name, { ...options, legacy: true })
+  const jobIds = await fillQueues({ queue } as Kafka)
+  await using mail = await kafka.queue('mail', { create: false })
+  assert.equal(mail.isStore, false)
+  const queues = await queueContents(kafka, jobIds)
+  await Promise.all([1, 2, 3].map(brokerId => cluster.kill(brokerId)))
+  return { recordedAtMs: Date.now(), jobIds, queues }
 }
 
 /** Returns what the program has printed before it killed itself. */
