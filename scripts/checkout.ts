@@ -6,11 +6,17 @@ import { join } from 'node:path'
 
 const root = join(import.meta.dirname, '..')
 
-/** The commit or tag of each release, from the table in the manual. */
+/** The commit or tag of each release, oldest first, from the headings of the changelog. */
 export function releaseCommits(): ReadonlyMap<string, string> {
-  const page = readFileSync(join(root, 'docs/compatibility.md'), 'utf8')
-  const rows = page.matchAll(/^\| (\d+\.\d+\.\d+) \| ([0-9a-f]{7,40}|v\1) \|/gm)
-  return new Map([...rows].map(([, version, commit]) => [version!, commit!]))
+  const page = readFileSync(join(root, 'CHANGELOG.md'), 'utf8')
+  const headings = [...page.matchAll(/^## (\d+\.\d+\.\d+) \(([0-9a-f]{7,40}|v\1)\)$/gm)]
+  return new Map(headings.reverse().map(([, version, commit]) => [version!, commit!]))
+}
+
+/** The only release from which a cluster can be upgraded while it runs. */
+export function lastRelease(): { readonly version: string; readonly commit: string } {
+  const [version, commit] = [...releaseCommits()].at(-1)!
+  return { version, commit }
 }
 
 /** False in a shallow clone that ends after the commit, and in a copy without git history. */
@@ -28,12 +34,7 @@ export function checkOut(commit: string): string {
   if (existsSync(done)) return cwd
   mkdirSync(cwd, { recursive: true })
   execFileSync('tar', ['-x'], { cwd, input: git('archive', id) })
-  const setUp = 'scripts/setup.cjs'
-  // Release 0.1.0 has no such file.
-  const [command, args] = existsSync(join(cwd, setUp))
-    ? ['node', [setUp]]
-    : ['npm', ['run', 'prestart']]
-  execFileSync(command, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
+  execFileSync('node', ['scripts/setup.cjs'], { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
   writeFileSync(done, '')
   return cwd
 }

@@ -12,7 +12,7 @@ import { filesBelow, readFile } from './repository.ts'
 const recorder = `const { mkdirSync, readFileSync, writeFileSync } = await import('node:fs')
   const folder = 'test/compatibility/releases/' + process.argv[2]
   mkdirSync(folder, { recursive: true })
-  writeFileSync(folder + '/surface.txt', readFileSync('dist/version'))`
+  writeFileSync(folder + '/contents.json', readFileSync('dist/version'))`
 const builder = `const { mkdirSync, readFileSync, writeFileSync } = await import('node:fs')
   mkdirSync('dist')
   writeFileSync('dist/version', JSON.parse(readFileSync('package.json', 'utf8')).version)`
@@ -25,7 +25,7 @@ function repository(changes: Readonly<Record<string, string>> = {}) {
     '.gitignore': 'dist',
     'package.json': '{ "version": "1.9.0", "type": "module" }',
     'README.md': page('1.9.0'),
-    'docs/compatibility.md': '| 1.10.0 | the main branch | 6 |',
+    'CHANGELOG.md': '## 1.10.0 (unreleased)',
     'scripts/build.ts': builder,
     'test/long/main.ts': '',
     'test/compatibility/main.ts': recorder,
@@ -51,9 +51,9 @@ test('a release is built and recorded with its version, and then committed and t
   const { root, git, state } = repository()
   makeRelease(root, '1.10.0')
   expect(state()).toEqual(['Release 1.10.0\nBegin', 'v1.10.0', ''])
-  expect(git('show', 'v1.10.0:test/compatibility/releases/1.10.0/surface.txt')).toBe('1.10.0')
+  expect(git('show', 'v1.10.0:test/compatibility/releases/1.10.0/contents.json')).toBe('1.10.0')
   expect(git('show', 'v1.10.0:README.md')).toBe(page('1.10.0'))
-  expect(git('show', 'v1.10.0:docs/compatibility.md')).toBe('| 1.10.0 | v1.10.0 | 6 |')
+  expect(git('show', 'v1.10.0:CHANGELOG.md')).toBe('## 1.10.0 (v1.10.0)')
   expect(() => makeRelease(root, '1.10.0')).toThrow('already released')
 })
 
@@ -62,7 +62,7 @@ test.each([
   ['1.10', 'must be three numbers'],
   ['1.010.0', 'must be three numbers'],
   ['1.8.0', 'must be 1.9.0 or higher'],
-  ['1.11.0', "the row '| 1.11.0 | the main branch |'"],
+  ['1.11.0', "the heading '## 1.11.0 (unreleased)'"],
 ])('the version %s is rejected, and nothing changes', (version, message) => {
   const { root, state } = repository()
   expect(() => makeRelease(root, version)).toThrow(message)

@@ -12,7 +12,7 @@ const usage = `Usage: npm run release -- VERSION [OPTIONS]
 
   --set-version  only set the version, as at the start of the work on a release`
 
-const notesPage = 'docs/compatibility.md'
+const changelog = 'CHANGELOG.md'
 const number = String.raw`(?:0|[1-9]\d*)`
 const versionPattern = String.raw`${number}\.${number}\.${number}`
 
@@ -39,15 +39,15 @@ export function setVersion(root: string, version: string): void {
 export function makeRelease(root: string, version: string): void {
   const tag = `v${version}`
   const recording = `test/compatibility/releases/${version}`
-  const unreleased = `| ${version} | the main branch |`
+  const unreleased = `## ${version} (unreleased)`
   checkVersion(root, version)
   if (git(root, 'tag', '--list', tag) !== '' || existsSync(join(root, recording))) {
     throw new Error(`${version} is already released: the tag ${tag} or ${recording} exists`)
   }
   const changes = git(root, 'status', '--porcelain', '--untracked-files=normal')
   if (changes !== '') throw new Error(`commit or remove these changes first:\n${changes}`)
-  if (!readFileSync(join(root, notesPage), 'utf8').includes(unreleased)) {
-    throw new Error(`${notesPage} must have the upgrade notes, and the row '${unreleased}'`)
+  if (!readFileSync(join(root, changelog), 'utf8').includes(unreleased)) {
+    throw new Error(`${changelog} must have the heading '${unreleased}'`)
   }
   // Fails now, and not after the build, if git does not know the user's name.
   git(root, 'var', 'GIT_COMMITTER_IDENT')
@@ -59,10 +59,10 @@ export function makeRelease(root: string, version: string): void {
   try {
     setVersion(root, version)
     const tested = state()
-    // Before the notes name the tag, from which the tests would try to upgrade.
+    // Before the changelog names the tag, from which the tests would try to upgrade.
     run(root, 'test/long/main.ts', '--full')
     if (state() !== tested) throw new Error('the checkout changed while the tests ran')
-    edit(root, notesPage, text => text.replace(unreleased, `| ${version} | ${tag} |`))
+    edit(root, changelog, text => text.replace(unreleased, `## ${version} (${tag})`))
     run(root, 'scripts/build.ts')
     run(root, 'test/compatibility/main.ts', version)
     git(root, 'add', recording)

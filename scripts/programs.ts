@@ -115,19 +115,11 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     platforms: ['test/platforms/main.ts', 'the tarball on arm64, musl and Windows; the Dockerfile'],
     'released-programs': [
       'test/compatibility/programs/main.ts',
-      "the examples, manual programs and tests of releases, on today's package",
-    ],
-    'released-behaviour': [
-      'test/compatibility/behaviour/main.ts',
-      'what generated handlers and programs see, on a release and today',
-    ],
-    'released-types': [
-      'test/compatibility/wrappers/main.ts',
-      "generated wrappers of all functions, with a release's types and today's",
+      "the examples and manual programs of the last release, on today's package",
     ],
     'upgrade-test': [
       'test/compatibility/upgrade/main.ts',
-      'a rolling upgrade from each release, under load',
+      'a rolling upgrade from the last release, under load',
       forKafkaJs,
     ],
     'record-release': [

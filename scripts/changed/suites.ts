@@ -23,7 +23,7 @@ export const areas: readonly Area[] = [
   [['client/consumer/**'], 'long --full --only rebalances'],
   [
     ['broker/jobs/**', 'client/queue/**', 'protocol/job*'],
-    ...['sim:jobs', 'sim --load stores', 'chaos:queue', 'released-behaviour'],
+    ...['sim:jobs', 'sim --load stores', 'chaos:queue'],
   ],
   [['client/queue/{adding,options,outbox}/**'], 'sim:admission'],
   [['client/queue/{definitions,options}/**', 'broker/jobs/**/*schedul*'], 'sim:definitions'],
@@ -51,10 +51,7 @@ export const areas: readonly Area[] = [
     ['protocol/**', '{broker,raft}/**/*codec*', 'broker/{storage,jobs/state,metadata/records}/**'],
     'upgrade-test',
   ],
-  [
-    ['{client,cluster,cli,testing,provision,msk,library}/**', 'base/defaults.ts'],
-    ...['released-programs', 'released-types'],
-  ],
+  [['{client,cluster,cli,testing,provision,msk,library}/**'], 'released-programs'],
   [['msk/**'], 'interop:aws'],
   [['/scripts/{build.ts,package/**}', 'library/**'], 'runtimes', 'platforms image'],
   [['base/node/**', 'broker/storage/engine/**', 'node/directory/**'], 'platforms windows'],

@@ -51,7 +51,6 @@ try {
     builds: writeBuilds(),
     leased: runUntilKilled('lineage-contents.ts', join(scratch, 'leased')),
     replays: runUntilKilled('replay-contents.ts', join(scratch, 'replays')),
-    shareQueues: await writeShareQueues(),
     limited: await writeLimited(join(scratch, 'limited')),
     benchmark: writeBaseline(),
     backup: await writeBackup(join(scratch, 'backup')),
@@ -100,21 +99,6 @@ async function writeFeatures(): Promise<unknown> {
   const coordinators = await coordinatorContents(kafka)
   await Promise.all([1, 2, 3].map(brokerId => cluster.kill(brokerId)))
   return { recordedAtMs: Date.now(), jobIds, queues, coordinators }
-}
-
-/** Queues that were never upgraded to job stores, with the results of their finished jobs. */
-async function writeShareQueues(): Promise<unknown> {
-  const spec = clusterSpec(join(scratch, 'share-queues'), 'fsync')
-  await using cluster = await startCluster({ ...spec, mode: 'process' })
-  await cluster.ready()
-  const kafka = cluster.client({ logger: 'silent' })
-  const queue = (name: string, options: object) => kafka.queue(name, { ...options, legacy: true })
-  const jobIds = await fillQueues({ queue } as Kafka)
-  await using mail = await kafka.queue('mail', { create: false })
-  assert.equal(mail.isStore, false)
-  const queues = await queueContents(kafka, jobIds)
-  await Promise.all([1, 2, 3].map(brokerId => cluster.kill(brokerId)))
-  return { recordedAtMs: Date.now(), jobIds, queues }
 }
 
 /** Returns what the program has printed before it killed itself. */

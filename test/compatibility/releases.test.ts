@@ -1,5 +1,4 @@
-// The two compatibility promises, for every recorded release: what it offered is still offered, and
-// what it stored opens whole. The files under releases/ are never edited.
+// What each recorded release has stored opens whole. The files under releases/ are never edited.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -17,12 +16,9 @@ import {
   offsetsOf,
   resizers,
 } from './coordinator-contents.ts'
-import { currentSurface } from './current-surface.ts'
 import { mskContents, withMsk } from './msk-contents.ts'
 import { drain, queueContents } from './queue-contents.ts'
-import { recordedSurface } from './recorded-surface.ts'
 import { readRecorded, releaseNames, timeFrom, unpack } from './release-files.ts'
-import { missingFrom } from './surface.ts'
 
 function clientOf(brokers: readonly string[], { name, password }: (typeof users)[number]): Kafka {
   return new Kafka({ brokers, sasl: { mechanism: 'scram-sha-512', username: name, password } })
@@ -78,21 +74,11 @@ async function expectCoordinatorsContinue(kafka: Kafka): Promise<void> {
 }
 
 describe.each(releaseNames)('release %s', release => {
-  const read = (name: string): string => readRecorded(release, name)
-  const contents = JSON.parse(read('contents.json'))
+  const contents = JSON.parse(readRecorded(release, 'contents.json'))
   let scratch: string
 
   beforeAll(() => {
     scratch = unpack(release)
-  })
-
-  test('its exports, options, flags, configs, routes, metrics and API versions exist', async () => {
-    const released = recordedSurface(release)
-    const main = released.has('klamm') ? 'klamm' : '@klamm/cluster'
-    released.get(main)?.get('startCluster')?.get('argument 1')?.set('canary', new Map())
-    expect(missingFrom(await currentSurface(released), released)).toEqual([
-      `${main} > startCluster > argument 1 > canary`,
-    ])
   })
 
   test.each(['fsync', 'os'] as const)('its %s data directory opens intact', async durability => {

@@ -2,9 +2,8 @@
 // workflow run. Every kind of check on this platform is in both; the full tier has more of each.
 
 import { spawnSync } from 'node:child_process'
-import { hasCommit, releaseCommits } from '../../scripts/checkout.ts'
+import { hasCommit, lastRelease } from '../../scripts/checkout.ts'
 import { computingFlags } from '../../scripts/computing-flags.ts'
-import { judgedReleases } from '../compatibility/programs/release-tree.ts'
 import { obstacleOf } from '../platforms/needs.ts'
 import { canRecord } from '../power-cuts/can-record.ts'
 import { firstUncachedSeed } from '../simulation/reads/uncached-disk.ts'
@@ -93,12 +92,11 @@ export function partsOf(sizing: Sizing): Part[] {
   return [
     ...(full ? [files('short-files', 'short:*')] : []),
     files('files', 'long:*'),
-    ...releasedPrograms(full),
+    releasedPrograms(),
     deploys(full),
-    ...comparisons(sizing),
     ...recipes(full),
     ...bugs(sizing),
-    ...upgrades(full),
+    upgrade(),
     ...(full ? platforms() : []),
     ...(full
       ? [{ name: 'aimed-faults', args: ['test/simulation/aim/main.ts', '--twins', '5'] }]
@@ -115,50 +113,9 @@ function files(name: string, project: string): Part {
   return { name, args: [...vitest, '--project', project], runsAlone: true }
 }
 
-/** Both tiers compile them all. CI runs files of the oldest release and the last two. */
-function releasedPrograms(full: boolean): Part[] {
-  const releases = [...judgedReleases()].reverse()
-  const program = 'test/compatibility/programs/main.ts'
-  if (full) {
-    // In one process, a file that is the same in several releases runs once.
-    const args = [program, '--from', ...releases.map(([release]) => release)]
-    const obstacle = releases.map(([, commit]) => missingHistory(commit)).find(Boolean)
-    return [{ name: 'released', args, runsAlone: true, obstacle }]
-  }
-  // Today's tests include the last release's, except those that were edited.
-  const ofLast = ['--edited', 'integration/examples']
-  const ofEarlier = ['/steps.test', 'server/jobs', 'outbox', 'cli-job-store', 'tools-agree']
-  return releases.map(([release, commit], i) => {
-    const ofOther = i === 1 || i === releases.length - 1 ? ofEarlier : ['--only', 'types']
-    return {
-      name: `released-${release}`,
-      args: [program, ...(i === 0 ? ofLast : ofOther), '--workers', '2', '--from', release],
-      obstacle: missingHistory(commit),
-    }
-  })
-}
-
-/** The full tier also shows that both suites find the breaks of 0.6.0. */
-function comparisons(sizing: Sizing): Part[] {
-  const [versions, commits] = [[...releaseCommits().keys()], releaseCommits()]
-  const { first, count } = seedsOf([1, 1, 20], sizing)
-  const part = (name: string, folder: string, ...flags: string[]): Part => ({
-    name,
-    args: [`test/compatibility/${folder}/main.ts`, ...flags],
-    obstacle: folder === 'behaviour' ? missingHistory(commits.get('0.5.0') as string) : undefined,
-  })
-  const known = ['--from', '0.5.0', '--to', '0.6.0', '--expect']
-  const ofTypes = ['add: parameters', 'add: generic', 'worker: destructured', 'welcome: called']
-  const proofs = [
-    part('behaviour-0.6.0', 'behaviour', '--from', '0.6.0', '--first', `${first}`),
-    part('behaviour-breaks', 'behaviour', ...known, ' - undoing: finally', '--seeds', '1'),
-    part('types-breaks', 'wrappers', ...known, ...ofTypes, '--entry', 'klamm/queue'),
-  ]
-  return [
-    part('behaviour', 'behaviour', '--first', `${first}`, '--seeds', `${count}`),
-    part('types', 'wrappers', ...(sizing.full ? [] : ['--from', ...versions.slice(-2)])),
-    ...(sizing.full ? proofs : []),
-  ]
+function releasedPrograms(): Part {
+  const args = ['test/compatibility/programs/main.ts']
+  return { name: 'released-programs', args, runsAlone: true, obstacle: missingHistory() }
 }
 
 function deploys(full: boolean): Part {
@@ -200,19 +157,13 @@ function bugs({ full, record }: Sizing): Part[] {
   }))
 }
 
-/** CI upgrades from the last release. Its test files open the stored data of all. */
-function upgrades(full: boolean): Part[] {
-  const program = ['--disable-warning=TimeoutNegativeWarning', 'test/compatibility/upgrade/main.ts']
-  return [...releaseCommits()]
-    .filter((_, i, all) => full || i === all.length - 1)
-    .map(([release, commit]) => ({
-      name: `upgrade-${release}`,
-      args: [...program, '--from', release],
-      obstacle: missingHistory(commit),
-    }))
+function upgrade(): Part {
+  const args = ['--disable-warning=TimeoutNegativeWarning', 'test/compatibility/upgrade/main.ts']
+  return { name: 'upgrade', args, obstacle: missingHistory() }
 }
 
-function missingHistory(commit: string): string | undefined {
+function missingHistory(): string | undefined {
+  const { commit } = lastRelease()
   if (hasCommit(commit)) return undefined
   return `commit ${commit} is not in this clone's git history; run \`git fetch --unshallow\``
 }

@@ -37,8 +37,6 @@ test('CI runs every simulation, and the full tier has every part of CI', () => {
   const simulations = Object.entries(programs.suite ?? {}).filter(([name]) => /^sim\b/.test(name))
   expect(simulations.length).toBeGreaterThan(5)
   for (const [, [path]] of simulations) expect(long.flatMap(({ args }) => args)).toContain(path)
-  const names = full.flatMap(({ name, args }) =>
-    name === 'released' ? args.map(release => `released-${release}`) : name,
-  )
+  const names = full.map(({ name }) => name)
   for (const { name } of long) expect(names).toContain(name)
 })

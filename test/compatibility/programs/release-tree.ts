@@ -3,7 +3,6 @@
 
 import { execFileSync } from 'node:child_process'
 import {
-  appendFileSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -14,7 +13,6 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { releaseCommits } from '../../../scripts/checkout.ts'
 import { klamm } from '../../../scripts/package/entries.ts'
 import type { Release } from '../../../scripts/release.ts'
 import { repositoryRoot } from '../../../scripts/repository.ts'
@@ -26,38 +24,12 @@ export interface Today {
   readonly tarballs: Release
 }
 
-export interface ReleaseTree {
-  readonly directory: string
-  /** The files that now lead to today's package, relative to `directory`. */
-  readonly replaced: ReadonlySet<string>
-  /** The files of the product. Those that are not `replaced` throw when they are used. */
-  readonly stubbed: ReadonlySet<string>
-}
-
 /** Tests use these as tools: a clock, a codec for raw requests, fixtures and constants. */
 const tools =
   /^packages\/(base|protocol|sim)\/|\.test\.ts$|\/src\/(.+\/)?testing\/|\/(limits|api\/[\w-]+)\.ts$/
 
-/** The names under which npm has installed today's package. */
-const installedNames = ['klamm', '@klamm/client', '@klamm/cluster']
-
-/** A file that drops out on a stub may skip its clean-up, and the next file shares its process. */
-const restoreVariables = `
-import { afterAll } from 'vitest'
-const variables = { ...process.env }
-afterAll(() => {
-  for (const name of Object.keys(process.env)) if (!(name in variables)) delete process.env[name]
-  Object.assign(process.env, variables)
-})
-`
-
-/** The commits by version. Earlier releases lack the test helpers that are replaced here. */
-export function judgedReleases(): ReadonlyMap<string, string> {
-  return new Map([...releaseCommits()].filter(([version]) => !/^0\.[12]\./.test(version)))
-}
-
 /** `directory` must be inside the repository, whose tools and libraries it uses. */
-export function unpackRelease(commit: string, directory: string, today: Today): ReleaseTree {
+export function unpackRelease(commit: string, directory: string, today: Today): void {
   mkdirSync(directory, { recursive: true })
   const input = execFileSync('git', ['archive', commit], {
     cwd: repositoryRoot,
@@ -68,24 +40,17 @@ export function unpackRelease(commit: string, directory: string, today: Today): 
   for (const path of stubbed.map(each => join(directory, each))) {
     writeFileSync(path, stubOf(readFileSync(path, 'utf8')))
   }
-  const replacements = replacementsIn(directory, today)
-  for (const [path, text] of replacements) writeFileSync(join(directory, path), `${text}\n`)
+  for (const [path, text] of replacementsIn(directory, today)) {
+    writeFileSync(join(directory, path), `${text}\n`)
+  }
   for (const path of globSync('**/package.json', { cwd: directory })) {
     linkModules(directory, dirname(path), today)
   }
-  appendFileSync(join(directory, 'scripts/test-imports.ts'), restoreVariables)
-  // Its tests of two builds need the git history, which only today's checkout has.
-  for (const path of globSync(join(directory, 'scripts/checkout.ts')))
-    writeFileSync(
-      path,
-      `export * from ${JSON.stringify(join(repositoryRoot, 'scripts/checkout.ts'))}\n`,
-    )
   // As a user upgrades: the examples that are installed name today's tarball.
   for (const path of globSync(join(directory, 'examples/*/pnpm-workspace.yaml'))) {
     const text = readFileSync(path, 'utf8')
     writeFileSync(path, text.replace(/klamm-[\d.]+\.tgz/, basename(today.tarballs.klamm)))
   }
-  return { directory, replaced: new Set(replacements.keys()), stubbed: new Set(stubbed) }
 }
 
 /** The public entry points, the command, and the helpers that would build the release. */
@@ -150,10 +115,10 @@ function linkModules(directory: string, folder: string, { application }: Today):
     .flatMap(name =>
       name.startsWith('@') ? readdirSync(join(current, name)).map(each => join(name, each)) : name,
     )
-  for (const name of new Set([...names, ...installedNames])) {
+  for (const name of new Set([...names, 'klamm'])) {
     const link = join(directory, folder, 'node_modules', name)
     mkdirSync(dirname(link), { recursive: true })
-    if (installedNames.includes(name)) symlinkSync(join(application, 'node_modules', name), link)
+    if (name === 'klamm') symlinkSync(join(application, 'node_modules', name), link)
     else if (name.startsWith('@klamm/'))
       symlinkSync(join(directory, 'packages', name.slice(7)), link)
     else symlinkSync(realpathSync(join(current, name)), link)

@@ -16,24 +16,10 @@ export interface Result {
 
 const binOf = (name: string): string => join(repositoryRoot, 'node_modules', '.bin', name)
 
-/** Tests use these members, which no release has declared. */
-const privateMembers = `import 'klamm'
-import 'klamm/provision'
-declare module 'klamm' { interface QueueOptions { readonly legacy?: boolean | undefined } }
-declare module 'klamm' { interface QueueSummary { readonly stuck?: any } }
-declare module 'klamm' { interface Kafka { origin: any } }
-declare module 'klamm/provision' { interface ProvisionedCluster { brokerIdUsage(): any } }`
-
 /** With the release's own compiler options. Errors in files that `files` import count too. */
 export function compile(cwd: string, files: readonly string[]): Result[] {
   const compilerOptions = { noUnusedLocals: false }
-  writeFileSync(join(cwd, 'test/private.ts'), privateMembers)
-  const config = {
-    extends: './tsconfig.json',
-    compilerOptions,
-    include: ['test/private.ts'],
-    files,
-  }
+  const config = { extends: './tsconfig.json', compilerOptions, include: [], files }
   writeFileSync(join(cwd, 'programs.json'), JSON.stringify(config))
   const args = ['-p', 'programs.json', '--pretty', 'false']
   const { status, stdout, stderr } = spawnSync(binOf('tsc'), args, { cwd, encoding: 'utf8' })

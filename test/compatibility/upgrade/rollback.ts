@@ -1,7 +1,5 @@
-// A rollback and a second upgrade of one broker: the earlier release writes to a data directory
-// that has a batch index, which 0.1.0 ignores. There are no other replicas that could hide a loss.
-// Once the directory may have a journal, a release before 0.3.0 must refuse it; a later one must
-// read the journal.
+// A rollback and a second upgrade of one broker: each release continues the batch index and the
+// journal that the other has left. There are no other replicas that could hide a loss.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
@@ -33,9 +31,6 @@ export async function rollBackAndUpgrade(directory: string, checkout: string): P
       assert.deepEqual(await read(kafka, topic, partitions.length), partitions)
     }
   }
-  await using admin = kafka.admin()
-  const features = await admin.describeFeatures()
-  const hadJournals = features.some(({ name, level }) => name === 'klamm.version' && level >= 4)
   await create(kafka, expected, 'kept', partitionCount)
   await create(kafka, expected, 'replaced', 1)
   await restartAs(undefined, 'SIGTERM')
@@ -52,22 +47,13 @@ export async function rollBackAndUpgrade(directory: string, checkout: string): P
   // An index rebuild would hide an incorrect replay of the earlier release's records.
   const log = (): string => readFileSync(join(directory, 'broker-1.log'), 'utf8')
   assert.doesNotMatch(log(), /rebuilding the batch index/)
-  if (!hadJournals) await admin.updateFeatures({ updates: [{ name: 'klamm.version', level: 4 }] })
   await eventually(async () => {
     await append(kafka, expected, 'replaced', 1)
     return hasJournal(directory, 1) || undefined
   }, 'a journal')
   // Only the journal has these records when the broker is killed.
   await append(kafka, expected, 'replaced', 5)
-  if (hadJournals) await restartAs(checkout, 'SIGKILL')
-  else {
-    await brokers.stop(1, 'SIGKILL')
-    host.checkout = checkout
-    assert.equal(await brokers.start(1), false, 'the earlier release must refuse the directory')
-    assert.notEqual(await brokers.exited(1), '0')
-    const refusal = /the data directory has format (version )?3\b.*/
-    console.log(await eventually(async () => refusal.exec(log())?.[0], 'the reason in the log'))
-  }
+  await restartAs(checkout, 'SIGKILL')
   await restartAs(undefined, 'SIGKILL')
 }
 

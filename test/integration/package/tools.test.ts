@@ -60,7 +60,7 @@ test('TypeScript 5 checks all declarations, and compiles a service for Node 20',
   writeFileSync(join(directory, 'entries.mts'), [...imports, inputTyped].join(''))
   const compile = (options: object) => {
     const compilerOptions = { target: 'es2022', lib: ['es2022'], strict: true, ...options }
-    const files = ['typed.ts', 'released-types.ts', 'entries.mts']
+    const files = ['typed.ts', 'entries.mts']
     writeJson(directory, 'tsconfig.json', { compilerOptions, files })
     return run(directory, node, tsc)
   }

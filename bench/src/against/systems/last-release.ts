@@ -4,11 +4,7 @@ import { checkOut, releaseCommits } from '../../../../scripts/checkout.ts'
 import { klammIn } from './klamm.ts'
 import type { System } from './system.ts'
 
-const byVersion = new Intl.Collator('en', { numeric: true })
-
-export const lastRelease: System = released('release', () =>
-  [...releaseCommits().keys()].sort(byVersion.compare).at(-1),
-)
+export const lastRelease: System = released('release', () => [...releaseCommits().keys()].at(-1))
 
 export function releaseOf(version: string): System {
   return released(version, () => version)
