@@ -1,4 +1,4 @@
-# The image of deploy/kubernetes.yaml: `docker build -t your-registry/klamm:0.9.0 .`
+# The image of deploy/kubernetes.yaml: `docker build -t your-registry/klamm:0.10.0 .`
 
 FROM node:24-bookworm-slim AS build
 WORKDIR /source

@@ -54,7 +54,7 @@ spec:
             matchLabels: { app: klamm }
       containers:
         - name: broker
-          image: your-registry/klamm:0.9.0
+          image: your-registry/klamm:0.10.0
           command: [klamm, broker]
           env:
             - name: POD_NAME

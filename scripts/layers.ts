@@ -299,8 +299,6 @@ function problemWithPackage(path: string, specifier: string): string | undefined
     ? packageOf(join(dirname(path), specifier))
     : /^@klamm\/([\w-]+)/.exec(specifier)?.[1]
   if (to === undefined || from === to) return undefined
-  // These keep the released subpaths of @klamm/cluster; no source imports them.
-  if (path.startsWith('packages/cluster/released/') && to === 'library') return undefined
   if (to === 'test' || to === 'bench' || to.startsWith('examples/'))
     return `${to} must not be imported from outside`
   // Scripts, tests and benchmarks may import any package.

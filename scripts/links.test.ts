@@ -52,17 +52,6 @@ test('every alert links to a section of the runbook', () => {
   expect(resolved.filter(link => !sections.includes(link))).toEqual([])
 })
 
-// Users keep the alert rules, deployment files and logs of a release, so this list only grows.
-test('every link in the messages and alerts of a release still resolves', () => {
-  const links = readFile('scripts/released-links.txt').trim().split('\n')
-  expect(links.length).toBeGreaterThan(40)
-  const broken = links.filter(link => {
-    const [page = '', anchor] = link.split('#')
-    return !pages.includes(page) || (anchor !== undefined && !anchorsOf(page).includes(anchor))
-  })
-  expect(broken).toEqual([])
-})
-
 test('every source file that a page names exists', () => {
   const sources = filesBelow(['.'], ['.ts']).map(path => `/${path}`)
   const named = pages.flatMap(page =>

@@ -1,5 +1,5 @@
-// Builds the npm packages (docs/internals/design/runtime.md#the-bundle): `klamm`, `@klamm/client`
-// alone, and two aliases that give `klamm` the names `@klamm/cluster` and `@klamm/client`.
+// Builds the npm packages (docs/internals/design/runtime.md#the-bundle): `klamm`, and
+// `@klamm/client` alone.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -7,8 +7,8 @@ import { dirname, join, resolve } from 'node:path'
 import { buildUi } from '../packages/console/src/server/ui-build.ts'
 import { bundle } from './package/bundle.ts'
 import { bundleDeclarations, emitDeclarations } from './package/declarations.ts'
-import { client, entriesOf, klamm, type Package } from './package/entries.ts'
-import { aliasManifest, controlApiFile, manifestOf } from './package/manifests.ts'
+import { client, klamm, type Package } from './package/entries.ts'
+import { controlApiFile, manifestOf } from './package/manifests.ts'
 import { manualFiles } from './package/manual.ts'
 import { notices } from './package/notices.ts'
 import { readFile } from './repository.ts'
@@ -17,10 +17,7 @@ import { readFile } from './repository.ts'
 export interface Release {
   readonly klamm: string
   readonly client: string
-  readonly aliases: readonly string[]
 }
-
-const aliasNames = ['cluster', 'client']
 
 /** Builds all packages in `output`, each as a directory and as a tarball. */
 export async function buildRelease(output: string): Promise<Release> {
@@ -34,9 +31,7 @@ export async function buildRelease(output: string): Promise<Release> {
   }
   rmSync(emitted, { recursive: true })
   const [klammTarball = '', clientTarball = ''] = pack(directories, output)
-  const aliases = emptyDirectory(join(output, 'aliases'))
-  const aliasDirectories = aliasNames.map(name => writeAlias(name, aliases))
-  return { klamm: klammTarball, client: clientTarball, aliases: pack(aliasDirectories, aliases) }
+  return { klamm: klammTarball, client: clientTarball }
 }
 
 /** Installs `klamm`, without types, under `prefix`. Resolves with the path of the command. */
@@ -46,10 +41,9 @@ export async function installRelease(prefix: string): Promise<string> {
   return join(prefix, 'node_modules', 'klamm', 'klamm.js')
 }
 
-/** Writes `klamm` and its aliases, without types or dependencies, to a node_modules directory. */
+/** Writes `klamm`, without types or dependencies, to a node_modules directory. */
 export async function writeModules(modules: string): Promise<void> {
   await writeCode(klamm, modules)
-  for (const name of aliasNames) writeAlias(name, join(modules, '@klamm'))
 }
 
 /** Writes everything but the declarations. Resolves with the directory and each entry's exports. */
@@ -82,18 +76,6 @@ function writeManual(directory: string): void {
     mkdirSync(dirname(join(directory, path)), { recursive: true })
     writeFileSync(join(directory, path), contents)
   }
-}
-
-function writeAlias(name: string, output: string): string {
-  const directory = emptyDirectory(join(output, name))
-  const entries = Object.keys(entriesOf(`packages/${name}`)).filter(each => each in klamm.entries)
-  for (const entry of entries) {
-    const target = entry === 'index' ? 'klamm' : `klamm/${entry}`
-    writeFileSync(join(directory, `${entry}.js`), `module.exports = require('${target}')\n`)
-    writeFileSync(join(directory, `${entry}.d.ts`), `export * from '${target}'\n`)
-  }
-  writeManifest(directory, aliasManifest(`@klamm/${name}`, entries))
-  return directory
 }
 
 function writeManifest(directory: string, manifest: object): void {

@@ -23,10 +23,7 @@ test("every page and example is in docs/README.md, or in its folder's index", ()
   const linksOf = (items: readonly Item[] = []): unknown[] =>
     items.flatMap(item => [item.link, ...linksOf(item.items)])
   const links = ['/docs/', ...linksOf(navigationOf(siteOf(repositoryRoot).pages))]
-  // A forwarding page only serves the links of earlier releases.
-  const pages = filesBelow(['docs', 'examples'], ['.md']).filter(
-    page => !readFile(page).startsWith('# Moved\n'),
-  )
+  const pages = filesBelow(['docs', 'examples'], ['.md'])
   const missing = pages.filter(page => !links.includes(urlOf(page.replace('README', 'index'))))
   expect(missing).toEqual([])
 })

@@ -21,7 +21,7 @@ const references = ['types="node"', 'lib="es2022"', 'lib="esnext.disposable"']
 
 /**
  * A member of a class or an interface whose doc comment has `@private`, as the compiler writes it.
- * `stripInternal` is off, because members with `@internal` have been released and must stay.
+ * `stripInternal` is off: programs that use a member with `@internal` must still compile.
  */
 const privateMember = /^( +)\/\*\*(?:(?!\*\/)[\s\S])*@private\b.*(?:\n.*)*?\n\1\S.*;\n/gm
 

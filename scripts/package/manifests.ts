@@ -44,15 +44,6 @@ export function manifestOf(built: Package): object {
   }
 }
 
-/** A package that only re-exports `klamm`. */
-export function aliasManifest(name: string, entries: readonly string[]): object {
-  return {
-    ...common(name, `Provides the installed klamm package under the name ${name}`, entries, []),
-    // Optional, so that no package manager fetches the unrelated `klamm` of the public registry.
-    ...peers({ klamm: manifestIn('.').version }),
-  }
-}
-
 function common(
   name: string,
   description: string,

@@ -5,7 +5,7 @@ import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import type { Kafka } from '@klamm/client'
 import type { ClusterSpec } from '@klamm/cluster'
-import type { ProvisionSpec } from '@klamm/cluster/provision'
+import type { ProvisionSpec } from 'klamm/provision'
 import { eventually } from '../integration/eventually.ts'
 
 export const users = [

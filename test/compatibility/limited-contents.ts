@@ -2,7 +2,7 @@
 // `klamm.kafka.version`, and has a topic with configs that Kafka 4 has removed.
 
 import { Kafka } from '@klamm/client'
-import { ProvisionedCluster, type ProvisionSpec } from '@klamm/cluster/provision'
+import { ProvisionedCluster, type ProvisionSpec } from 'klamm/provision'
 import { freePorts } from '../integration/free-ports.ts'
 import { provisionSpec, users } from './contents.ts'
 

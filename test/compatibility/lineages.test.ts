@@ -2,7 +2,7 @@
 // limited to a release of Kafka.
 
 import { join } from 'node:path'
-import { ProvisionedCluster } from '@klamm/cluster/provision'
+import { ProvisionedCluster } from 'klamm/provision'
 import { describe, expect, test } from 'vitest'
 import { limitedContents, limitedSpec, withLimited } from './limited-contents.ts'
 import { appendRun, leasedContents, lineageOn, startLeased } from './lineage-contents.ts'

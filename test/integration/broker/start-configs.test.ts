@@ -161,7 +161,7 @@ test('klamm config get marks a config that has no effect', async () => {
 
 test('a cluster of three brokers logs one warning about configs that have no effect', async () => {
   const program = `
-    const { startCluster } = await import('@klamm/cluster')
+    const { startCluster } = await import('klamm')
     const config = { 'num.io.threads': 3, 'num.partitions': 2 }
     await (await startCluster({ mode: 'inline', config })).close()`
   const args = ['--input-type=module', '-e', program]

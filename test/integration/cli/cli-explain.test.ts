@@ -1,6 +1,6 @@
 // klamm explain: its output and exit codes. test/simulation/explain covers the diagnoses.
 
-import { useTestCluster } from '@klamm/cluster/testing'
+import { useTestCluster } from 'klamm/testing'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { klamm } from '../klamm-command.ts'
 

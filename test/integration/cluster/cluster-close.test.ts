@@ -53,8 +53,8 @@ test.each(['inline', 'worker', 'process'])(
   'a program with open clients exits after cluster.close(): %s',
   async mode => {
     const program = `
-    import { Kafka } from '@klamm/client/kafkajs'
-    import { startCluster } from '@klamm/cluster'
+    import { Kafka } from 'klamm/kafkajs'
+    import { startCluster } from 'klamm'
     const config = ${JSON.stringify(config)}
     const cluster = await startCluster({ mode: '${mode}', zones: 1, config })
     await cluster.ready()

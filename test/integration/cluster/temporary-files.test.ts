@@ -16,7 +16,7 @@ function leftOver(): string[] {
 
 function start(spec: object, end: string) {
   const program = `
-    import { startCluster } from '@klamm/cluster'
+    import { startCluster } from 'klamm'
     const cluster = await startCluster(${JSON.stringify(spec)})
     await cluster.ready()
     ${end}`

@@ -2,7 +2,7 @@
 
 import { Readable } from 'node:stream'
 import type { Admin, Kafka } from '@klamm/client'
-import { startTestCluster, type TestCluster } from '@klamm/cluster/testing'
+import { startTestCluster, type TestCluster } from 'klamm/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import {
   type TestConsole,

@@ -2,7 +2,7 @@
 // one, and a test can make it hang, fail, crash or expand its volumes.
 
 import { nodeClock } from '@klamm/base/node'
-import type { ProvisionSpec, ProvisionStatus } from '@klamm/cluster/provision'
+import type { ProvisionSpec, ProvisionStatus } from 'klamm/provision'
 import type { Provisioned } from '../../../packages/msk/src/run/cluster-runner.ts'
 import { type MskOptions, startMskWith } from '../../../packages/msk/src/start-msk.ts'
 import { checkChange, checkProvision } from '../../../packages/provision/src/spec.ts'

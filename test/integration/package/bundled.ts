@@ -10,7 +10,7 @@ import { klamm } from '../../../scripts/package/entries.ts'
 import { repositoryRoot } from '../../../scripts/repository.ts'
 import { cachedDirectory, callReleaseScript, hashOfSources } from './cached-directory.ts'
 
-/** A directory in which `klamm`, `@klamm/cluster` and `@klamm/client` resolve to the bundle. */
+/** A directory in which `klamm` resolves to the bundle. */
 export const bundledApplication = await cachedDirectory(
   'bundle',
   hashOfSources,

@@ -70,12 +70,11 @@ export async function callReleaseScript(name: string, output: string): Promise<s
 }
 
 /**
- * Makes programs in `directory` import Klamm's packages from `application`. Their other imports
+ * Makes programs in `directory` import `klamm` from `application`. Their other imports
  * resolve in the directories above, as before.
  */
 export function linkPackages(application: string, directory: string): void {
   mkdirSync(join(directory, 'node_modules'), { recursive: true })
-  for (const name of ['klamm', '@klamm']) {
-    symlinkSync(join(application, 'node_modules', name), join(directory, 'node_modules', name))
-  }
+  const path = join('node_modules', 'klamm')
+  symlinkSync(join(application, path), join(directory, path))
 }

@@ -22,12 +22,12 @@ export async function builtPackages(): Promise<Release> {
 }
 
 /**
- * A directory whose node_modules has `klamm` and its aliases, installed by npm. It is shared: put
- * files in a new subdirectory.
+ * A directory whose node_modules has `klamm`, installed by npm. It is shared: put files in a new
+ * subdirectory.
  */
 export async function installedApplication(): Promise<string> {
-  const { klamm, aliases } = await builtPackages()
-  const packages = [klamm, ...aliases, '@types/node@20.19.43', '@opentelemetry/api@1.10.0']
+  const { klamm } = await builtPackages()
+  const packages = [klamm, '@types/node@20.19.43', '@opentelemetry/api@1.10.0']
   return await cachedDirectory('application', packages.join(), directory =>
     npmInstall(directory, packages),
   )

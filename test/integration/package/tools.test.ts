@@ -68,7 +68,7 @@ test('TypeScript 5 checks all declarations, and compiles a service for Node 20',
   const bundler = { module: 'esnext', moduleResolution: 'bundler', noEmit: true, declaration: true }
   expect(await compile({ ...bundler, skipLibCheck: true })).toEqual(printed(''))
   const outcome = await run(directory, await nodeOf(oldestNode), 'typed.js')
-  expect(outcome).toEqual(printed('3 true true true\n'))
+  expect(outcome).toEqual(printed('3 true true\n'))
 })
 
 test('the package has no test helpers, and its declarations name no workspace package', async () => {

@@ -12,7 +12,7 @@ import { readContact } from '@klamm/cluster/internal/service/sharing/owner-lock'
 import { expect, onTestFinished, test } from 'vitest'
 import { bundledApplication, bundledCommand, requireBundled } from '../package/bundled.ts'
 
-const { startBroker } = requireBundled('@klamm/cluster') as typeof Cluster
+const { startBroker } = requireBundled('klamm') as typeof Cluster
 const root = temporaryDirectory()
 chmodSync(root, 0o755)
 const refusal = 'private to the processes that share its data directory'

@@ -1,7 +1,7 @@
 // What a test has stored survives `clock.advance`, unless the test has set a retention.
 
 import { Kafka, UnrecoverableError } from '@klamm/client'
-import { startTestCluster, type TestCluster } from '@klamm/cluster/testing'
+import { startTestCluster, type TestCluster } from 'klamm/testing'
 import { expect, test } from 'vitest'
 
 const day = 86_400_000

@@ -3,7 +3,7 @@
 
 import { once } from 'node:events'
 import { Kafka, string } from '@klamm/client'
-import { startTestCluster } from '@klamm/cluster/testing'
+import { startTestCluster } from 'klamm/testing'
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { bullmqOn } from '../bullmq/bullmq-objects.ts'
 import { eventually } from '../eventually.ts'

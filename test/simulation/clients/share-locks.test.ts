@@ -1,6 +1,6 @@
 // The scenarios of the share consumer that depend on a lock or a timeout, in virtual time.
 
-import { simulate } from '@klamm/cluster/simulation'
+import { simulate } from 'klamm/simulation'
 import { test } from 'vitest'
 import { timedShareScenarios } from '../../integration/interop/share-scenarios.ts'
 import { Site } from '../../integration/interop/site.ts'

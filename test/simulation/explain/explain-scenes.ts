@@ -1,7 +1,7 @@
 // The harness of explain.test.ts: each scenario gets a scene with a name, a client and a clock.
 
 import type { ConsumerOptions, Kafka, ProducerMessage } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { beforeAll, expect, test } from 'vitest'
 import type {
   ExplainKind,

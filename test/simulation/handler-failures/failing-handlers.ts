@@ -2,7 +2,7 @@
 // brokers and programs fail. It checks GRP-11.
 
 import { type Kafka, type Message, string } from '@klamm/client'
-import { simulate } from '@klamm/cluster/simulation'
+import { simulate } from 'klamm/simulation'
 import { demand } from '../violation.ts'
 
 const [count, partitions, attempts] = [60, 3, 3]

@@ -9,8 +9,8 @@ import {
   string,
   UnrecoverableError,
 } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
 import { SimLogger } from '@klamm/sim'
+import type { Simulation } from 'klamm/simulation'
 import { describe, expect, test, vi } from 'vitest'
 import { onStore } from '../queue/world.ts'
 import { readAll, runFailingHandlers } from './failing-handlers.ts'

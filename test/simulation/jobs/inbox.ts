@@ -4,7 +4,7 @@
 
 import { seededRandom } from '@klamm/base'
 import type { Queue } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { config } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import { raiseLevel, startingAtLevel } from './first-level.ts'

@@ -5,7 +5,7 @@
 import { type Random, seededRandom } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import { json, type Kafka, KafkaError } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { config, listAll } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import type { NamesResult } from './names.ts'

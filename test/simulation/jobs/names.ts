@@ -4,7 +4,7 @@
 import { type Random, seededRandom } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import { type Kafka, KafkaError, type Queue } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { partitionOfKey } from '../../../packages/broker/src/jobs/state/placement.ts'
 import { config, listAll } from '../queue/world.ts'
 import { demand } from '../violation.ts'

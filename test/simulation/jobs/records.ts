@@ -2,7 +2,7 @@
 // faults. It checks what the handler sees: each id once, and the jobs of each key in order.
 
 import { type Kafka, KafkaError, type Queue } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { config } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import type { NamesResult } from './names.ts'

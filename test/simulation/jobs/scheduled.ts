@@ -4,7 +4,7 @@
 
 import { seededRandom } from '@klamm/base'
 import { KafkaError, type Queue } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { config, listAll } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import { startingAtLevel } from './first-level.ts'

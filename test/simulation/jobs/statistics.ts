@@ -3,8 +3,8 @@
 
 import { seededRandom } from '@klamm/base'
 import { type JobDetails, KafkaError } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
 import { maxStatisticsNames, otherNames } from '@klamm/protocol/job-statistics'
+import { type Simulation, simulate } from 'klamm/simulation'
 import type { JobFigures } from '../../../packages/inspect/src/state/core/statistics.ts'
 import { readStatistics } from '../../../packages/inspect/src/state/stores.ts'
 import { config } from '../queue/world.ts'

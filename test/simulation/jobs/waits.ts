@@ -3,7 +3,7 @@
 
 import { seededRandom } from '@klamm/base'
 import { KafkaError, type Queue, UnrecoverableError } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { config } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import type { NamesResult } from './names.ts'

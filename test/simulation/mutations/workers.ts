@@ -3,8 +3,8 @@
 
 import type { Kafka } from '@klamm/client'
 import { defineQueue, RetryAfterError } from '@klamm/client/queue'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
 import type { ClaimedJob } from '@klamm/protocol/jobs'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { z } from 'zod'
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'

@@ -3,7 +3,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { simulate } from '@klamm/cluster/simulation'
+import { simulate } from 'klamm/simulation'
 
 const jobCount = 6
 

@@ -2,7 +2,7 @@
 
 import type { Steps } from '@klamm/client'
 import { defineQueue } from '@klamm/client/queue'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { onStore } from './world.ts'
 
 export type Code = (step: Steps) => unknown

@@ -11,7 +11,7 @@ import type {
   Queue,
   Worker,
 } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { expect } from 'vitest'
 
 export const config = {

@@ -1,7 +1,7 @@
 // One broker in virtual time, with the topic `t`, for the tests of hooks, batches and fairness.
 
 import type { Kafka } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { onStore } from '../queue/world.ts'
 
 export const base = { groupId: 'g', topics: ['t'], fromBeginning: true }

@@ -1,7 +1,7 @@
 // Runs the guide's programs while members join, leave, freeze and crash.
 
 import { type Kafka, KafkaError } from '@klamm/client'
-import { simulate } from '@klamm/cluster/simulation'
+import { simulate } from 'klamm/simulation'
 import { demand } from '../violation.ts'
 import { checkCounts, watched } from './checks.ts'
 import { Database, type PatternName, patterns } from './patterns.ts'

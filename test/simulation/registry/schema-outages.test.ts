@@ -3,7 +3,7 @@
 
 import { Buffer } from 'node:buffer'
 import type { Consumer, Kafka, Serde } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { describe, expect, test } from 'vitest'
 import { eventsOf, expectCounts, inWorld, onStore } from '../queue/world.ts'
 import { type Answer, type Order, record, ScriptedRegistry } from './scripted-registry.ts'

@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer'
 import { seededRandom } from '@klamm/base'
 import type { Serde } from '@klamm/client'
 import { avro, SchemaRegistry } from '@klamm/client/schema-registry'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 
 export interface Order {
   readonly n: number

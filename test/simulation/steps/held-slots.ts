@@ -4,7 +4,7 @@
 
 import { seededRandom } from '@klamm/base'
 import type { Steps } from '@klamm/client'
-import { simulate } from '@klamm/cluster/simulation'
+import { simulate } from 'klamm/simulation'
 import pLimit from 'p-limit'
 import { demand } from '../violation.ts'
 

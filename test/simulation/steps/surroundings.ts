@@ -2,7 +2,7 @@
 // jobs share (STEP-7).
 
 import { seededRandom } from '@klamm/base'
-import { simulate } from '@klamm/cluster/simulation'
+import { simulate } from 'klamm/simulation'
 import { demand } from '../violation.ts'
 import { limiter } from './limiter.ts'
 

@@ -1,9 +1,14 @@
-// A TypeScript service, which the tests compile with TypeScript 5 and then run. It also imports the
-// workspace package names, which the alias packages provide.
+// A TypeScript service, which the tests compile with TypeScript 5 and then run.
 
-import { KafkaError } from '@klamm/client'
-import { type ClusterSpec, startCluster } from '@klamm/cluster'
-import { json, Kafka, type Queue, KafkaError as SameError, type Steps } from 'klamm'
+import {
+  type ClusterSpec,
+  json,
+  Kafka,
+  KafkaError,
+  type Queue,
+  type Steps,
+  startCluster,
+} from 'klamm'
 import { KafkaJSError, Kafka as KafkaJs, logLevel } from 'klamm/kafkajs'
 
 /** Fails to compile if the option's type has degraded to `any`. */
@@ -48,7 +53,7 @@ async function main(): Promise<void> {
   await using consumer = kafka.consumer(options)
   for await (const message of consumer.messages()) {
     const total: number | undefined = message.value?.total
-    console.log(total, kafka instanceof Kafka, KafkaError === SameError, isShared)
+    console.log(total, kafka instanceof Kafka, isShared)
     break
   }
 }

@@ -1,6 +1,6 @@
 // A full store holds up adds and the changes of their jobs, but no other call.
 
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, test, vi } from 'vitest'
 import { Partition } from '../../../../packages/broker/src/partition/partition.ts'
 import { maxPendingLength } from '../../../../packages/client/src/queue/common/limits.ts'

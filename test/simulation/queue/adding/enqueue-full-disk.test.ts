@@ -1,7 +1,7 @@
 // A full disk holds enqueued and invoked jobs back like added ones, and lets the other jobs end.
 
 import { json, type Steps } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, test, vi } from 'vitest'
 import { Partition } from '../../../../packages/broker/src/partition/partition.ts'
 import { eventsOf, expectCounts, jobs, onStore } from '../world.ts'

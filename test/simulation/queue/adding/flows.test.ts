@@ -1,7 +1,7 @@
 // Flows: jobs that depend on each other, across queues.
 
 import { bytes, type FlowJob, type Kafka, UnrecoverableError } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, test } from 'vitest'
 import { StoreLeader } from '../../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { method } from '../../mutations/patching.ts'

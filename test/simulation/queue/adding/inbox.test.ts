@@ -1,7 +1,7 @@
 // `Q.later` as the inbox of a job store, and ordinary topics that have a queue's names.
 
 import type { Kafka, Queue } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { InboxFeed } from '../../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { Inbox } from '../../../../packages/broker/src/schedule/inbox.ts'

@@ -1,7 +1,7 @@
 // Changing, by its id, a delayed job that waits in the schedule topic below `klamm.version` 6.
 
 import type { Kafka, Queue } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { Producer } from '../../../../packages/client/src/producer/producer.ts'
 import { Operations, refusalError } from '../../../../packages/client/src/queue/store/operations.ts'

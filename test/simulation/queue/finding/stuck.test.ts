@@ -1,7 +1,7 @@
 // The brokers' verdict on whether a queue is stuck, which the console, the CLI and an alert show.
 
 import type { Job, JobContext, JobOptions, Kafka, Queue, QueueOptions } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, test, vi } from 'vitest'
 import { StoreLeader } from '../../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { explain } from '../../../../packages/inspect/src/explain/explain.ts'

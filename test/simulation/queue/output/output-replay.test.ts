@@ -2,7 +2,7 @@
 
 import { AsyncResource } from 'node:async_hooks'
 import type { OutputEntry, Queue } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, test } from 'vitest'
 import { aborted, eventsOf, onStore } from '../world.ts'
 

@@ -2,7 +2,7 @@
 
 import { seeds } from '@klamm/base/testing'
 import { KafkaError } from '@klamm/client'
-import { type Simulation, simulate } from '@klamm/cluster/simulation'
+import { type Simulation, simulate } from 'klamm/simulation'
 import { expect, test } from 'vitest'
 import { config, createsStores, expectCounts } from '../world.ts'
 

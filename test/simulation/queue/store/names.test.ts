@@ -1,7 +1,7 @@
 // Ids, schedulers and groups whose jobs are in another partition, or not in the store yet.
 
 import type { Kafka, Queue } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, test } from 'vitest'
 import { StoreLeader } from '../../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { partitionOfKey } from '../../../../packages/broker/src/jobs/state/placement.ts'

@@ -1,7 +1,7 @@
 // The end of a job shares the commit of the next one, unless somebody waits for it.
 
 import type { Queue } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, test } from 'vitest'
 import { TableReplica } from '../../../../packages/broker/src/jobs/table/table-replica.ts'
 import { outcomeWaitMs } from '../../../../packages/client/src/queue/common/limits.ts'

@@ -1,7 +1,7 @@
 // The option `completionDelay`, and the late confirmations of workers without listeners.
 
 import type { Queue } from '@klamm/client'
-import type { Simulation } from '@klamm/cluster/simulation'
+import type { Simulation } from 'klamm/simulation'
 import { expect, test, vi } from 'vitest'
 import { ClaimRequests } from '../../../../packages/broker/src/jobs/serving/claim-requests.ts'
 import {
