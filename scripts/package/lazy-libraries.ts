@@ -5,10 +5,14 @@ import type { Plugin } from 'rolldown'
 
 const libraries = ['re2js', 'yaml']
 
-export const lazyGroups = libraries.map(name => ({
-  name: `lazy-${name}`,
-  test: new RegExp(`[\\\\/]node_modules[\\\\/]${name}[\\\\/]`),
-}))
+export const lazyGroups = [
+  ...libraries.map(name => ({
+    name: `lazy-${name}`,
+    test: new RegExp(`[\\\\/]node_modules[\\\\/]${name}[\\\\/]`),
+  })),
+  // A CommonJS library runs when its importer loads, so here the importer is what is deferred.
+  { name: 'lazy-certificate-subject', test: /[\\/]certificate-subject\.ts$/ },
+]
 
 /** The bundler runs a CommonJS library when its importer loads, so yaml's ES modules are used. */
 export const yamlModules: Plugin = {

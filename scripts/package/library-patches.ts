@@ -9,10 +9,12 @@ const sharedState = /\bglobalThis(?=\)?\.__(?:lmdb|zod)_)/g
 export const libraryPatches: Plugin = {
   name: 'library patches',
   resolveId: {
-    filter: { id: /^msgpackr(?:-extract)?$/ },
+    filter: { id: /^(?:msgpackr|msgpackr-extract|kerberos|supports-color)$/ },
     handler(id, importer) {
       // This optional addon takes longer to load than it saves on the few strings in metadata.
       if (id === 'msgpackr-extract') return '\0nothing'
+      // Optional for https-proxy-agent. An application's bundler would try to resolve them.
+      if (id === 'kerberos' || id === 'supports-color') return '\0nothing'
       // lmdb needs its own version of msgpackr only to encode values, and Klamm's are binary.
       return /[\\/]lmdb[\\/]index\.js$/.test(importer ?? '') ? '\0no-encoder' : undefined
     },

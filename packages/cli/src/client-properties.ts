@@ -70,9 +70,8 @@ export function readClientProperties(path: string): { properties: Properties; ke
   return { properties, keys }
 }
 
-/** Java reads these files as Latin-1. Here, lines that are valid UTF-8 are read as UTF-8. */
 function readPairs(path: string): { pair: [key: string, value: string]; line: number }[] {
-  const text = readTextFile(path, { fallback: 'latin1' })
+  const text = readTextFile(path)
   const pairs = parseLines(text, true).filter(line => line.type === 'PAIR') as Required<Pair>[]
   let [line, counted] = [1, 0]
   return pairs.map(({ key, value, range: [keyStart, , start, end] }) => {

@@ -38,7 +38,6 @@ test.each<[string, string | Uint8Array, string]>([
   ['lower case', `${plainKeys}x`.toLowerCase(), 'x'],
   ['capitals in keys', `${plainKeys}x`.replace('security.protocol', 'Security.Protocol'), 'x'],
   ['UTF-8', `${plainKeys}gehéim€`, 'gehéim€'],
-  ['Latin-1', Buffer.from(`${jaas}username=alice password=gehéim;`, 'latin1'), 'gehéim'],
   ['Unicode escapes', `${plainKeys}geh\\u00e9im`, 'gehéim'],
   ['UTF-16', Buffer.from(`\ufeff${plainKeys}gehéim\r\n`, 'utf16le'), 'gehéim'],
   ["librdkafka's plural", `${plainKeys}x`.replace('mechanism', 'mechanisms'), 'x'],
@@ -47,6 +46,12 @@ test.each<[string, string | Uint8Array, string]>([
   expect(read(content)).toEqual({
     sasl: { mechanism: 'scram-sha-512', username: 'alice', password },
   })
+})
+
+test('a password in Latin-1 is rejected, and is not shown', () => {
+  expect(() => read(Buffer.from(`${jaas}username=alice password=gehéim;`, 'latin1'))).toThrow(
+    /client\.properties: line 3 is not valid UTF-8; save it as UTF-8$/,
+  )
 })
 
 test("Kafka's config providers supply values", () => {

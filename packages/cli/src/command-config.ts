@@ -68,9 +68,7 @@ function sslOf(properties: Properties): TlsConnectOptions {
     const given = properties.get(key) || undefined
     // In librdkafka, `ssl.ca.location=probe` means: use the system's CA certificates.
     if (given === undefined || (key === 'ssl.ca.location' && given === 'probe')) return undefined
-    return key.endsWith('.location') && !name.endsWith('.location')
-      ? readTextFile(given, { fallback: 'latin1' })
-      : given
+    return key.endsWith('.location') && !name.endsWith('.location') ? readTextFile(given) : given
   }
   const config = Object.assign(value, { nameOf, prefersText: true })
   // Kafka turns hostname verification off with an empty value, librdkafka with `none`.

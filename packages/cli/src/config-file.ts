@@ -5,18 +5,10 @@ import { readTextFile } from '@klamm/base/node'
 import { printStatus } from './output.ts'
 
 /**
- * Reads a file as UTF-8. If it is not valid UTF-8, assumes Windows-1252, the encoding that Windows
- * editors call "ANSI".
- */
-export function readConfigFile(path: string): string {
-  return readTextFile(path, { fallback: 'windows-1252', onFallback: warn })
-}
-
-/**
  * Reads a file and passes its text to `parse`. Prefixes the message of a ConfigError with the path.
  */
 export function parseConfigFile<T>(path: string, parse: (text: string) => T): T {
-  const text = readConfigFile(path)
+  const text = readTextFile(path)
   try {
     return parse(text)
   } catch (error) {

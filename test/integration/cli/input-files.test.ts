@@ -70,20 +70,24 @@ test('the first user after a comment is the super user, and every user can authe
   expect(await carol.listTopics()).toEqual([])
 })
 
-test.each([
-  ['utf16le', '\uFEFF', ''],
-  ['latin1', '', 'line 1 is not valid UTF-8 and is read as windows-1252'],
-] as const)('a cluster.yaml in %s is read', async (encoding, bom, warning) => {
-  const text = `${bom}# für das Labor
+test('a cluster.yaml in UTF-16 is read, and one in Latin-1 is rejected', async () => {
+  const text = `# für das Labor
 name: lab
 network: { subnets: { a: 127.0.1.0/24 } }
 storage: { size: 10 GB }
 topics: [{ name: orders }]
 `
-  const path = file('cluster.yaml', text, encoding)
-  const { code, out, err } = await klamm('provision', 'plan', '-f', path, '--home', directory)
-  expect({ code, err }).toEqual({ code: 0, err: warning && expect.stringContaining(warning) })
-  expect(out).toContain('orders')
+  const plan = (path: string) => klamm('provision', 'plan', '-f', path, '--home', directory)
+  expect(await plan(file('cluster.yaml', `\uFEFF${text}`, 'utf16le'))).toEqual({
+    code: 0,
+    out: expect.stringContaining('orders'),
+    err: '',
+  })
+  const path = file('cluster.yaml', text, 'latin1')
+  expect(await plan(path)).toMatchObject({
+    code: 1,
+    err: `klamm: ${path}: line 1 is not valid UTF-8; save it as UTF-8\n`,
+  })
 })
 
 test('reports a broker config error in one line, with the path but not the password', async () => {

@@ -60,7 +60,8 @@ test.for(['fields', 'message'])('one logger with the %s first serves every entry
     first === 'fields'
       ? (_fields: object, message: string) => messages.push(message)
       : (message: string, _fields: object) => messages.push(message)
-  const logger = { level: 'info', debug: log, info: log, warn: log, error: log }
+  const messageFirst = first === 'message'
+  const logger = { messageFirst, level: 'info', debug: log, info: log, warn: log, error: log }
   await using cluster = await startCluster({ mode: 'inline', zones: 1, logger })
   const kafka = cluster.client({ logger })
   await kafka.producer().send({ topic: 't', messages: [{ value: 'a' }] })

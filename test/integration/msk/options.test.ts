@@ -17,7 +17,10 @@ const refused = (call: Promise<unknown>, message: string) =>
 
 const warnings: string[] = []
 const warn = (message: string, fields: object) => warnings.push(message + JSON.stringify(fields))
-const logging = { logLevel: 'warn', logger: { debug: warn, info: warn, warn, error: warn } }
+const logging = {
+  logLevel: 'warn',
+  logger: { messageFirst: true, debug: warn, info: warn, warn, error: warn },
+}
 
 test('admins are the super users of a cluster, and their absence is reported', async () => {
   await restart(logging)

@@ -29,7 +29,7 @@ beforeAll(async () => {
     `ssl.keystore.location=${storePath('alice.p12')}`,
     'ssl.keystore.password=gehéim',
   ]
-  writeFileSync(properties, lines.join('\r\n'), 'latin1')
+  writeFileSync(properties, lines.join('\r\n'))
   cluster = await startCluster({
     mode: 'inline',
     durability: 'memory',
@@ -75,7 +75,7 @@ async function expectEverywhere(name: string, isAllowed: boolean): Promise<void>
   await eventually(agree, `creating ${name} is ${isAllowed ? 'allowed' : 'denied'}`, 20_000)
 }
 
-test('the command line connects with a PKCS12 key store and a Latin-1 password', async () => {
+test('the command line connects with a PKCS12 key store and a password that is not ASCII', async () => {
   const brokers = cluster.bootstrapServers.join(',')
   const ended = await klamm('--brokers', brokers, '--command-config', properties, 'topic', 'ls')
   expect(ended).toMatchObject({ code: 0 })

@@ -17,25 +17,13 @@ test.for<[string, ApplicationLogger, boolean | undefined]>([
   ['bunyan', loggerWith(any, { level() {}, child }), false],
   ['console', console, true],
   ['winston', loggerWith(any, { level: 'info', log: any, child, transports: [] }), true],
-  ['(message, fields)', loggerWith((_message: string, _fields: object) => {}), true],
-  ['(msg) and child', loggerWith((_msg: string) => {}, { child }), true],
-  [
-    '(fields, message) and child',
-    loggerWith((_: object, _message: string) => {}, { child }),
-    false,
-  ],
-  [
-    '({ a, b }, msg) and log',
-    loggerWith(({ x, y }: never, msg = '') => [x, y, msg], { log: any }),
-    false,
-  ],
+  ['named parameters', loggerWith((_message: string, _fields: object) => {}), undefined],
   ['unnamed parameters', loggerWith(any), undefined],
   [
     '(o, m) and a helper named log',
     loggerWith((o: object, m: string) => [o, m], { log: any }),
     undefined,
   ],
-  ['(msg, ...rest)', loggerWith((_msg: unknown, ..._rest: unknown[]) => {}), undefined],
   ['unnamed parameters and child', loggerWith(any, { child }), undefined],
   ['messageFirst: true', loggerWith(any, { messageFirst: true }), true],
   ['messageFirst: false', loggerWith(any, { messageFirst: false, log: any }), false],
@@ -56,6 +44,7 @@ test('log lines reach the methods of a logger in its order', () => {
   const calls: unknown[] = []
   class Recorder {
     readonly calls = calls
+    readonly messageFirst = true
     debug() {}
     info() {}
     error() {}

@@ -1,5 +1,5 @@
 // Calls the logger that an application passes as `logger`. Loggers take their two arguments in
-// either order, and have no common way to say which, so the order is inferred.
+// either order. The well-known ones are recognized by their members; others set `messageFirst`.
 
 import { type LogDestination, type LogLevel, standardError } from './logger.ts'
 
@@ -26,14 +26,12 @@ interface OtherLogger extends Readonly<Record<Exclude<LogLevel, 'silent'>, Calla
 /** pino, winston, `console`, or any object with the methods `debug`, `info`, `warn` and `error`. */
 export type ApplicationLogger = FieldsFirstLogger | OtherLogger
 
-const messageName = /^_*(?:msg|message|text)\d*$/i
-
 /** The order of each logger that does not show its own, as the first entry point chose it. */
 const chosen = new WeakMap<object, boolean>()
 
 /**
  * Whether the logger's methods take the message first. A logger that does not show it gets `usual`,
- * the order that this entry point has always used, and then the same order from all others.
+ * the order in the type of this entry point's option, and then the same order from all others.
  */
 export function takesMessageFirst(logger: ApplicationLogger, usual: boolean): boolean {
   const key = Object(logger)
@@ -48,24 +46,9 @@ function shownOrder(logger: ApplicationLogger): boolean | undefined {
   if (typeof messageFirst === 'boolean') return messageFirst
   // pino and bunyan. A `level` that is not a function proves nothing: winston has one too.
   if (typeof bindings === 'function' || typeof level === 'function') return false
-  for (const method of [logger.warn, logger.error, logger.info, logger.debug]) {
-    const [first = '', second = ''] = parametersOf(method)
-    if (messageName.test(second)) return false
-    // Wrappers of either order are written as `(msg, ...rest)`.
-    if (messageName.test(first) && !second.startsWith('...')) return true
-  }
   // `console`, winston and log4js.
   const isKnown = ['table', 'transports', 'category'].some(name => name in members)
   return typeof log === 'function' && isKnown ? true : undefined
-}
-
-/** The names of a function's first two parameters, as far as its source shows them. */
-function parametersOf(method: unknown): string[] {
-  if (typeof method !== 'function') return []
-  const source = Function.prototype.toString.call(method)
-  const [, alone, list] = /^(?:async\s+)?(\w+)\s*=>|^[^(]*\(([^)]*)/.exec(source) ?? []
-  const parameters = (alone ?? list ?? '').replaceAll(/\{[^}]*\}/g, '{}').split(',', 2)
-  return parameters.map(parameter => /^\s*([.\w]*)/.exec(parameter)?.[1] ?? '')
 }
 
 /**

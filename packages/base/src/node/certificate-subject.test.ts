@@ -15,6 +15,7 @@ test.each<[string, string | undefined, SubjectAttribute[][]]>([
   ['1.2.840.113549.1.9.1=#1603614062', 'emailAddress=a@b', [[['2a864886f70d010901', ia5, 'a@b']]]],
   ['2.5.4.5=#13023432', 'serialNumber=42', [[['550405', printable, '42']]]],
   ['2.999.1=#0c0178', '2.999.1=x', [[['883701', utf8, 'x']]]],
+  [`2.25.${2n ** 70n}=#0c0178`, `2.25.${2n ** 70n}=x`, [[[`6981${'80'.repeat(9)}00`, utf8, 'x']]]],
   ['STREET=Main 1', 'street=Main 1', [[['550409', utf8, 'Main 1']]]],
   [
     'UID=u,DC=org',

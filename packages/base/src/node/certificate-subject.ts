@@ -4,6 +4,8 @@
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import type { X509Certificate } from 'node:crypto'
+import type { asn1 as Asn1 } from 'node-forge'
+import asn1 from 'node-forge/lib/asn1.js'
 
 export interface SubjectNames {
   /** Kafka's form: `1.2.840.113549.1.9.1=#1603614062,CN=alice`. */
@@ -12,12 +14,7 @@ export interface SubjectNames {
   readonly alias: string | undefined
 }
 
-/** An ASN.1 element. OpenSSL has already parsed the certificate, so it is well formed. */
-interface Element {
-  readonly tag: number
-  readonly content: Buffer
-  readonly encoded: Buffer
-}
+type Element = Asn1.Asn1
 
 /**
  * Maps the OID of a subject attribute to the keyword that is printed for it. An attribute that is
@@ -38,13 +35,13 @@ const keywords: ReadonlyMap<string, string> = new Map([
 const tags = { utf8: 0x0c, printable: 0x13, teletex: 0x14, ia5: 0x16, bmp: 0x1e, version: 0xa0 }
 const byteStrings = [tags.utf8, tags.printable, tags.teletex, tags.ia5]
 
-/** Returns undefined if the subject is empty. */
+/** Returns undefined if the subject is empty. Throws if the certificate is not valid ASN.1. */
 export function subjectNames({ raw, subject }: X509Certificate): SubjectNames | undefined {
   if (!subject) return undefined
-  const fields = childrenOf(childrenOf(elementOf(raw))[0])
+  const fields = childrenOf(childrenOf(asn1.fromDer(raw.toString('latin1')))[0])
   // After the optional version, the certificate's fields are: serial number, signature algorithm,
   // issuer, validity, subject.
-  const rdns = childrenOf(fields[fields[0]?.tag === tags.version ? 5 : 4])
+  const rdns = childrenOf(fields[fields[0] && tagOf(fields[0]) === tags.version ? 5 : 4])
   const name = rdns
     .map(rdn => childrenOf(rdn).map(attributeText).join('+'))
     .reverse()
@@ -60,10 +57,10 @@ export function subjectNames({ raw, subject }: X509Certificate): SubjectNames | 
 function attributeText(attribute: Element): string {
   const [type, value] = childrenOf(attribute)
   if (type === undefined || value === undefined) return ''
-  const oid = oidText(type.content)
+  const oid = oidText(contentOf(type))
   const keyword = keywords.get(oid)
   const text = keyword && stringOf(value)
-  return `${keyword ?? oid}=${text === undefined ? `#${value.encoded.toString('hex')}` : escaped(text)}`
+  return `${keyword ?? oid}=${text === undefined ? `#${asn1.toDer(value).toHex()}` : escaped(text)}`
 }
 
 /**
@@ -73,7 +70,8 @@ function attributeText(attribute: Element): string {
  * decoding would give the same text as for a different value. We decode those values with the
  * encoding of their ASN.1 type, or return undefined.
  */
-function stringOf({ tag, content }: Element): string | undefined {
+function stringOf(value: Element): string | undefined {
+  const [tag, content] = [tagOf(value), contentOf(value)]
   if (tag === tags.bmp) {
     if (isUtf8(content) && content.includes(0)) return content.toString('utf8')
     const text = Buffer.from(content).swap16().toString('utf16le')
@@ -97,6 +95,7 @@ function escaped(text: string): string {
     .join('')
 }
 
+/** node-forge's `derToOid` throws for an arc of more than 53 bits, as in the OID of a UUID. */
 function oidText(bytes: Buffer): string {
   const arcs: bigint[] = []
   let arc = 0n
@@ -112,28 +111,15 @@ function oidText(bytes: Buffer): string {
 }
 
 function childrenOf(parent: Element | undefined): Element[] {
-  const children: Element[] = []
-  for (let rest = parent?.content; rest !== undefined && rest.length > 0; ) {
-    const child = elementOf(rest)
-    children.push(child)
-    rest = rest.subarray(child.encoded.length)
-  }
-  return children
+  return Array.isArray(parent?.value) ? parent.value : []
 }
 
-/** The element at the start of `bytes`. */
-function elementOf(bytes: Buffer): Element {
-  const [tag = 0, first = 0] = bytes
-  if (first === 0x80) {
-    // BER's indefinite length, which OpenSSL tolerates: two zero bytes follow the last child.
-    let end = 2
-    while (end < bytes.length && bytes[end] !== 0)
-      end += elementOf(bytes.subarray(end)).encoded.length
-    return { tag, content: bytes.subarray(2, end), encoded: bytes.subarray(0, end + 2) }
-  }
-  const start = first < 0x80 ? 2 : 2 + (first & 0x7f)
-  const length =
-    first < 0x80 ? first : bytes.subarray(2, start).reduce((sum, byte) => sum * 256 + byte, 0)
-  const encoded = bytes.subarray(0, start + length)
-  return { tag, content: encoded.subarray(start), encoded }
+function tagOf({ tagClass, constructed, type }: Element): number {
+  return tagClass | (constructed ? 0x20 : 0) | type
+}
+
+/** node-forge has one character for each byte, but for every two bytes of a BMPString. */
+function contentOf({ type, value }: Element): Buffer {
+  const text = typeof value === 'string' ? value : ''
+  return type === tags.bmp ? Buffer.from(text, 'utf16le').swap16() : Buffer.from(text, 'latin1')
 }

@@ -2,11 +2,10 @@
 // names in libuv's thread pool.
 
 import type { Agent, IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
-import type { LookupFunction, Socket } from 'node:net'
+import type { LookupFunction } from 'node:net'
 import { freeBuffer } from '../buffers.ts'
 import { nodeClock } from './clock.ts'
 import { lookupHost } from './host-lookup.ts'
-import { openTunnel } from './http-tunnel.ts'
 import { nodeModule } from './node-module.ts'
 import { trustApplicationCas, withPreloadRemedy } from './omitted-preloads.ts'
 import type { TlsConnectOptions } from './socket-network.ts'
@@ -38,12 +37,12 @@ export interface HttpResponse {
 const agents = new Map<string, Agent>()
 
 /** Rejects unless the whole response has arrived. */
-export function exchange(request: HttpRequest, signal: AbortSignal): Promise<HttpResponse> {
+export async function exchange(request: HttpRequest, signal: AbortSignal): Promise<HttpResponse> {
   const { origin, method, path, headers, body, maxResponseBytes, idleMs, totalMs } = request
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>()
   const http = nodeModule(origin.protocol === 'https:' ? 'https' : 'http')
   if (origin.protocol === 'https:') trustApplicationCas()
-  const agent = agentFor(request)
+  const agent = await agentFor(request)
   const options = { ...request.tls, method, path, headers, agent, lookup, signal, timeout: idleMs }
   const outgoing = http.request(origin, options, incoming => {
     const chunks: Buffer[] = []
@@ -71,7 +70,7 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
   outgoing.on('timeout', () => fail(`no response for ${idleMs} ms`))
   outgoing.on('error', error => reject(withPreloadRemedy(error)))
   outgoing.end(body)
-  return promise.finally(() => timer.cancel())
+  return await promise.finally(() => timer.cancel())
 }
 
 /** Node copies the chunks out of the socket's reads. Left to V8, both cause full collections. */
@@ -89,24 +88,16 @@ function freeAtEnd(incoming: IncomingMessage, chunks: readonly Buffer[]): void {
   })
 }
 
-function agentFor({ origin: { protocol }, proxy, idleMs }: HttpRequest): Agent {
+async function agentFor({ origin: { protocol }, proxy, idleMs }: HttpRequest): Promise<Agent> {
   const key = proxy === undefined ? protocol : `${protocol} ${proxy} ${idleMs}`
-  const known = agents.get(key)
-  if (known !== undefined) return known
-  const http = nodeModule(protocol === 'https:' ? 'https' : 'http')
   // Idle sockets close before S3 or a Node server closes them, and do not keep the process alive.
-  const agent = new http.Agent({ keepAlive: true, timeout: 4_000 })
-  if (proxy !== undefined) {
-    const connect = agent.createConnection.bind(agent)
-    agent.createConnection = (options, done) => {
-      openTunnel(proxy, { ...options, timeout: idleMs }, socket => {
-        if (socket instanceof Error) return done?.(socket, undefined as never)
-        const secured = protocol === 'https:' ? connect({ ...options, socket } as never) : socket
-        done?.(null, (secured as Socket).setTimeout(idleMs))
-      })
-      return undefined
-    }
-  }
+  const pool = { keepAlive: true, timeout: 4_000 }
+  const tunnels = proxy && (await import('./http-tunnel.ts'))
+  const agent =
+    agents.get(key) ??
+    (proxy && tunnels
+      ? new tunnels.TunnelAgent(proxy, lookup, idleMs, pool)
+      : new (nodeModule(protocol === 'https:' ? 'https' : 'http').Agent)(pool))
   agents.set(key, agent)
   return agent
 }

@@ -1,45 +1,37 @@
-// A connection through an HTTP proxy, opened with CONNECT.
+// Connections through an HTTP proxy, opened with CONNECT.
 
-import type { ClientRequestArgs, RequestOptions } from 'node:http'
-import type { Socket } from 'node:net'
-import { nodeModule } from './node-module.ts'
+import type { AgentOptions } from 'node:http'
+import type { LookupFunction, Socket } from 'node:net'
+import { HttpsProxyAgent } from 'https-proxy-agent'
 
-/** Calls `done` once. Its error has the proxy's host, but not its password. */
-export function openTunnel(
-  proxy: URL,
-  { host, port, lookup, timeout }: ClientRequestArgs,
-  done: (result: Socket | Error) => void,
-): void {
-  const authority = `${host?.includes(':') ? `[${host}]` : host}:${port}`
-  const headers: Record<string, string> = { host: authority }
-  if (proxy.username !== '') {
-    const login = `${unescaped(proxy.username)}:${unescaped(proxy.password)}`
-    headers['proxy-authorization'] = `Basic ${Buffer.from(login).toString('base64')}`
+type Connect = HttpsProxyAgent<string>['connect']
+
+/** Its errors have the proxy's host, but not its password. */
+export class TunnelAgent extends HttpsProxyAgent<string> {
+  /** `timeout` limits the wait for the proxy's response, and `pool.timeout` an unused tunnel. */
+  constructor(proxy: URL, lookup: LookupFunction, timeout: number, pool: AgentOptions) {
+    const login = Buffer.from(`${unescaped(proxy.username)}:${unescaped(proxy.password)}`)
+    const authorization = { 'Proxy-Authorization': `Basic ${login.toString('base64')}` }
+    // The library would print a URL's password in its debug output.
+    super(proxy.origin, { ...pool, lookup, timeout, headers: proxy.username ? authorization : {} })
+    Object.assign(this.options, pool)
   }
-  const options: RequestOptions = {
-    method: 'CONNECT',
-    path: authority,
-    headers,
-    agent: false,
-    lookup,
-    timeout,
-  }
-  // Node would take the name for the proxy's certificate from the Host header.
-  const servername = /^[\d.]+$|^\[/.test(proxy.hostname) ? '' : proxy.hostname
-  const request = nodeModule(proxy.protocol === 'https:' ? 'https' : 'http').request(proxy.origin, {
-    ...options,
-    servername,
-  })
-  const fail = (problem: string): void =>
-    done(new Error(`the proxy at ${proxy.host} opened no tunnel: ${problem}`))
-  request.on('timeout', () => request.destroy(new Error(`no response for ${timeout} ms`)))
-  request.on('error', error => fail(error.message || Object(error).code))
-  request.on('connect', ({ statusCode }, socket) => {
-    if (statusCode === 200) return done(socket.setTimeout(0))
+
+  /** The library passes the proxy's refusal on as if it were the server's response. */
+  override async connect(...[request, options]: Parameters<Connect>): Promise<Socket> {
+    let status: number | undefined
+    request.once('proxyConnect', ({ statusCode }) => {
+      status = statusCode
+    })
+    const failure = (problem: string) =>
+      new Error(`the proxy at ${this.proxy.host} opened no tunnel: ${problem}`)
+    const socket = await super.connect(request, options).catch(error => {
+      throw failure(error.message || error.code)
+    })
+    if (status === 200) return socket
     socket.destroy()
-    fail(`HTTP ${statusCode}`)
-  })
-  request.end()
+    throw failure(`HTTP ${status}`)
+  }
 }
 
 /** A password may contain a `%` that is not an escape. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ConfigError } from '../env/errors.ts'
 import { temporaryDirectory } from '../testing/fixture.ts'
-import { decodeText, detectEncoding, readTextFile, readUserFile } from './text-file.ts'
+import { decodeText, readTextFile, readUserFile } from './text-file.ts'
 
 const directory = temporaryDirectory()
 
@@ -20,50 +20,40 @@ test.each([
   ['CR', Buffer.from(text.replaceAll('\n', '\r'))],
   ['UTF-16LE with a byte order mark', utf16(`\uFEFF${text.replaceAll('\n', '\r\n')}`)],
   ['UTF-16BE with a byte order mark', utf16(`\uFEFF${text}`).swap16()],
-  ['UTF-16LE', utf16(text)],
-  ['UTF-16BE', utf16(text).swap16()],
 ])('%s decodes to the same text', (_form, bytes) => {
-  expect(decodeText(bytes, { name })).toBe(text)
+  expect(decodeText(bytes, name)).toBe(text)
 })
 
 test('Unicode line separators are not line ends', () => {
-  expect(decodeText(Buffer.from('a\u2028b\u0085c'), { name })).toBe('a\u2028b\u0085c')
+  expect(decodeText(Buffer.from('a\u2028b\u0085c'), name)).toBe('a\u2028b\u0085c')
 })
 
 test('invalid UTF-8 is rejected with its line number and without its content', () => {
   const bytes = Buffer.from('a\r\nsecr\xe9t\r\n', 'latin1')
-  expect(() => decodeText(bytes, { name })).toThrow(
-    new ConfigError('a.txt: line 2 is not valid UTF-8; save the file as UTF-8'),
+  expect(() => decodeText(bytes, name)).toThrow(
+    new ConfigError('a.txt: line 2 is not valid UTF-8; save it as UTF-8'),
   )
 })
 
-test('a fallback encoding applies to the lines that are not UTF-8, with one warning', () => {
-  const bytes = Buffer.concat([Buffer.from('ü\n'), Buffer.from('\xfc\x80\n\xe9', 'latin1')])
-  const warnings: string[] = []
-  const onFallback = (warning: string) => warnings.push(warning)
-  expect(decodeText(bytes, { name, fallback: 'windows-1252', onFallback })).toBe('ü\nü€\né')
-  expect(warnings).toEqual([expect.stringContaining('line 2 is not valid UTF-8')])
-  expect(decodeText(bytes, { name, fallback: 'latin1' })).toBe('ü\nü\x80\né')
+test('a replacement character that the text has itself is kept', () => {
+  expect(decodeText(Buffer.from('a\uFFFD'), name)).toBe('a\uFFFD')
 })
 
 test.each([
-  [[0xff, 0xfe, 0, 0, 0x61, 0, 0, 0], 'UTF-32'],
-  [[0xff, 0xfe, 0x61, 0, 0x62], 'not valid UTF-16'],
-  [[0x50, 0x4b, 3, 4, 0, 0, 0xfc, 0], 'not a text file'],
-])('bytes %j are rejected: %s', (bytes, message) => {
-  expect(() => decodeText(Uint8Array.from(bytes), { name, fallback: 'latin1' })).toThrow(message)
-})
-
-test('binary data with zero bytes is not mistaken for UTF-16', () => {
-  expect(detectEncoding(Uint8Array.of(1, 0, 2, 0, 3, 0, 4, 0)).encoding).toBe('utf-8')
-  expect(detectEncoding(Uint8Array.of()).encoding).toBe('utf-8')
+  ['UTF-32', Buffer.of(0xff, 0xfe, 0, 0, 0x61, 0, 0, 0)],
+  ['truncated UTF-16', Buffer.of(0xff, 0xfe, 0x61, 0, 0x62)],
+  ['UTF-16LE without a byte order mark', utf16('name: a\n')],
+  ['UTF-16BE without a byte order mark', utf16(text).swap16()],
+  ['a ZIP archive', Buffer.of(0x50, 0x4b, 3, 4, 0, 0, 0xfc, 0)],
+])('%s is rejected with the name of the file', (_form, bytes) => {
+  expect(() => decodeText(bytes, name)).toThrow(/^a\.txt.*; save it as UTF-8$/)
 })
 
 test('a file is read up to the size limit and rejected beyond it', () => {
   const path = join(directory, 'large')
   writeFileSync(path, 'x'.repeat(100_000))
-  expect(readTextFile(path, { maxBytes: 100_000 })).toHaveLength(100_000)
-  expect(() => readTextFile(path, { maxBytes: 99_999 })).toThrow('limit of 99999 bytes')
+  expect(readTextFile(path, 100_000)).toHaveLength(100_000)
+  expect(() => readTextFile(path, 99_999)).toThrow('limit of 99999 bytes')
 })
 
 test('an endless device is rejected at the size limit', () => {

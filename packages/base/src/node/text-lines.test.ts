@@ -37,11 +37,9 @@ test.each([
 })
 
 test.each([
-  ['\xff\xfea\0\r\0\n\0', 'UTF-16LE; convert it to UTF-8 first: iconv -f UTF-16 -t'],
+  ['\xff\xfea\0\r\0\n\0', 'UTF-16LE; save it as UTF-8'],
   ['\xfe\xff\0a\0\n', 'UTF-16BE'],
-  ['a\0\n\0b\0\n\0', 'UTF-16LE; convert it to UTF-8 first: iconv -f UTF-16LE -t'],
-  ['\0a\0\n\0b\0\n', 'UTF-16BE'],
-  ['\xff\xfe\0\0a\0\0\0', 'UTF-32'],
+  ['\xff\xfe\0\0a\0\0\0', 'save it as UTF-8'],
 ])('%j is rejected as %s', async (text, message) => {
   for (const size of chunkSizes) await expect(split(text, size)).rejects.toThrow(message)
 })

@@ -2,8 +2,8 @@
 // kept whatever its encoding. Lines end at LF or CRLF only. For whole files see text-file.ts.
 
 import { Buffer } from 'node:buffer'
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js'
 import { ConfigError } from '../env/errors.ts'
-import { detectEncoding } from './text-file.ts'
 
 export interface LineOptions {
   /** The name of the stream, used in error messages. */
@@ -13,10 +13,7 @@ export interface LineOptions {
    * line, so the limit may change between lines.
    */
   readonly maxBytes: () => number
-  /**
-   * Treats the input as binary: only LF ends a line, and no byte order mark or encoding is
-   * detected.
-   */
+  /** Treats the input as binary: only LF ends a line, and a byte order mark is data. */
   readonly isBinary?: boolean | undefined
 }
 
@@ -28,13 +25,13 @@ export class LineTooLongError extends Error {
 const lineFeed = 0x0a
 const carriageReturn = 0x0d
 
-/** The encoding is detected at the first line feed, or after this many bytes. */
-const headBytes = 256
+/** The length of UTF-8's byte order mark, the longest one. */
+const markBytes = 3
 
 /**
  * For each input chunk, yields the lines that end in that chunk. The lines are views of the chunks.
  * A leading UTF-8 byte order mark is dropped, and the last line needs no line ending. Throws
- * ConfigError for UTF-16 and UTF-32. Throws LineTooLongError as soon as a line exceeds the limit,
+ * ConfigError for the mark of UTF-16. Throws LineTooLongError as soon as a line exceeds the limit,
  * without reading the rest of the line.
  */
 export async function* linesOf(
@@ -106,10 +103,8 @@ async function* withoutByteOrderMark(
       continue
     }
     head = Buffer.concat([head, chunk])
-    // Stop buffering at the first LF, so that a line typed at a terminal is yielded immediately. In
-    // UTF-16LE, however, wait for the NUL byte that follows the LF.
-    const isInsideUnit = head.length % 2 === 1 && head.at(-2) === 0 && head.at(-1) === lineFeed
-    if (head.length < headBytes && (!head.includes(lineFeed) || isInsideUnit)) continue
+    // A short line that is typed at a terminal is yielded at once.
+    if (head.length < markBytes && !head.includes(lineFeed)) continue
     yield checkedHead(head, name)
     head = undefined
   }
@@ -117,11 +112,10 @@ async function* withoutByteOrderMark(
 }
 
 function checkedHead(head: Buffer, name: string): Buffer {
-  const { encoding, bomBytes } = detectEncoding(head)
-  if (encoding === 'utf-8') return head.subarray(bomBytes)
-  const found = encoding.toUpperCase()
-  const source = bomBytes === 0 ? found : found.replace(/[LB]E$/, '')
+  const encoding = getBOMEncoding(head)
+  if (encoding === null) return head
+  if (encoding === 'utf-8') return head.subarray(markBytes)
   throw new ConfigError(
-    `${name} is encoded as ${found}; convert it to UTF-8 first: iconv -f ${source} -t UTF-8`,
+    `${name} begins with the byte order mark of ${encoding.toUpperCase()}; save it as UTF-8`,
   )
 }

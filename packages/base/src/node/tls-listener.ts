@@ -128,5 +128,11 @@ function withDefaults(options: TlsOptions): TlsOptions {
 export function verifiedSubject(socket: Socket): SubjectNames | undefined {
   if (!('authorized' in socket) || socket.authorized !== true) return undefined
   const certificate = (socket as TLSSocket).getPeerX509Certificate()
-  return certificate && subjectNames(certificate)
+  try {
+    return certificate && subjectNames(certificate)
+  } catch {
+    // OpenSSL does not look inside every value. Such a peer must not pass for an anonymous one.
+    socket.destroy()
+    return { name: 'an unreadable subject', alias: undefined }
+  }
 }

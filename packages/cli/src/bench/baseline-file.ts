@@ -20,7 +20,7 @@ export function readResult(
   currentName?: string,
 ): ComparedRun {
   try {
-    return parseBaseline(readTextFile(path, { maxBytes }), workload, currentName)
+    return parseBaseline(readTextFile(path, maxBytes), workload, currentName)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     throw new InvalidArgumentError(`${name} ${path}: ${error.message}`)

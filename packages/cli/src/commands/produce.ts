@@ -57,8 +57,7 @@ export function produceCommand(): Command {
     )
     .option(
       '--binary',
-      'treat the input as bytes: split only at LF, keep CR and any byte order mark, and do not ' +
-        'detect the encoding',
+      'treat the input as bytes: split only at LF, and keep CR and any byte order mark',
     )
     .option(
       '--property <name=value>',

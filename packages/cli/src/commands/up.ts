@@ -1,7 +1,7 @@
 // klamm up: runs a cluster on this machine in the foreground, until Ctrl-C or SIGTERM.
 
 import { ConfigError } from '@klamm/base/env'
-import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/node'
+import { type ApplicationLogger, nodeClock, readTextFile, standardOutput } from '@klamm/base/node'
 import { configureOwnProcess } from '@klamm/base/own-process'
 import { type Tuning, tuningOf } from '@klamm/broker/config'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
@@ -9,7 +9,7 @@ import { type ConsoleServer, startConsole } from '@klamm/console'
 import type { ControlAccess } from '@klamm/testing'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, parseNameValue } from '../arguments.ts'
-import { readConfigFile, warn } from '../config-file.ts'
+import { warn } from '../config-file.ts'
 import { write } from '../output.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { differences, parseUsersFile, type User } from '../users-file.ts'
@@ -123,7 +123,13 @@ function outputLogger(): ApplicationLogger {
   const output = standardOutput()
   const at = (level: string) => (fields: object, message: string) =>
     output.write(`${JSON.stringify({ level, time: nodeClock.wallMs(), ...fields, message })}\n`)
-  return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
+  return {
+    messageFirst: false,
+    debug: at('debug'),
+    info: at('info'),
+    warn: at('warn'),
+    error: at('error'),
+  }
 }
 
 async function up(options: UpOptions): Promise<void> {
@@ -237,7 +243,7 @@ async function addInitialUsers(cluster: Cluster, users: readonly User[]): Promis
 }
 
 function readUsers(path: string): User[] {
-  const { users, warnings } = parseUsersFile(readConfigFile(path), path)
+  const { users, warnings } = parseUsersFile(readTextFile(path), path)
   for (const warning of warnings) warn(warning)
   return [...users]
 }

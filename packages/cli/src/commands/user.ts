@@ -125,7 +125,7 @@ async function pipedPassword(): Promise<string> {
       throw new ConfigError(`${name} must be at most ${maxPasswordBytes} bytes`)
     }
   }
-  const text = decodeText(bytes, { name, fallback: 'windows-1252', onFallback: warn })
+  const text = decodeText(bytes, name)
   const password = text.replace(/\n$/, '')
   if (/^\s|\s$|\n/.test(password)) {
     warn(`${name} has surrounding spaces or line breaks; they are kept in the password`)

@@ -101,7 +101,7 @@ function addRevision(
   { serverProperties: properties, description }: z.output<typeof revisionRequest>,
   createdMs: number,
 ) {
-  parseServerProperties(properties)
+  parseServerProperties(Buffer.from(properties, 'base64'))
   if (configuration.revisions.length >= maxRevisions) {
     throw badRequest(
       `a configuration can have at most ${maxRevisions} revisions; create a new configuration`,

@@ -118,8 +118,7 @@ export class SecretsFile {
   }
 
   #read(): ReadonlyMap<string, ScramUser> {
-    const onFallback = (warning: string): void => this.#log.warn(warning)
-    const text = readTextFile(this.#path, { fallback: 'windows-1252', onFallback })
+    const text = readTextFile(this.#path)
     try {
       return parseSecrets(text)
     } catch (error) {

@@ -5,7 +5,7 @@ import { regionOf } from './arns.ts'
 import { brokerTypeOf } from './catalog.ts'
 import { desiredSettings } from './operations.ts'
 import { brokerHost, brokerPort, metricsPort } from './ports.ts'
-import { defaultConfigs, parseServerProperties } from './server-properties.ts'
+import { defaultConfigs, storedServerProperties } from './server-properties.ts'
 import { type Listener, listenersOf, type Settings } from './settings.ts'
 import { type ClusterRecord, revisionOf, type State } from './state.ts'
 
@@ -94,7 +94,7 @@ function configsOf(state: State, { configurationInfo, provisionedThroughput }: S
   const revision =
     configurationInfo && revisionOf(state, configurationInfo.arn, configurationInfo.revision)
   return {
-    ...(revision && parseServerProperties(revision.properties)),
+    ...(revision && storedServerProperties(revision.properties)),
     ...(enabled === true && { 'log.dir.max.write.bytes.per.second': volumeThroughput * 2 ** 20 }),
   }
 }

@@ -1,7 +1,7 @@
 // Parses and validates the broker configs that a user uploads as the `server.properties` of an MSK
 // configuration. Also defines MSK's defaults for the configs that the user does not set.
 
-import { Buffer } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
 import { decodeText } from '@klamm/base/node'
 import { checkedConfig } from '@klamm/node/config/config-names'
@@ -48,11 +48,27 @@ export function defaultConfigs(zones: number): Configs {
   }
 }
 
-/** Parses and validates base64-encoded `server.properties`. Throws ApiError if they are invalid. */
-export function parseServerProperties(base64: string): Configs {
+/**
+ * Parses a revision of the stored state. These include uploads that `parseServerProperties` would
+ * reject: UTF-16 without a byte order mark, and lines in Latin-1.
+ */
+export function storedServerProperties(base64: string): Configs {
+  const bytes = Buffer.from(base64, 'base64')
+  const zerosAt = (parity: number) => bytes.filter((byte, i) => byte === 0 && i % 2 === parity)
+  const text = bytes.includes(0)
+    ? new TextDecoder(zerosAt(0).length > zerosAt(1).length ? 'utf-16be' : 'utf-16le').decode(bytes)
+    : bytes.toString('latin1').replaceAll(/[^\r\n]+/g, line => {
+        const own = Buffer.from(line, 'latin1')
+        return isUtf8(own) ? own.toString() : line
+      })
+  return parseServerProperties(Buffer.from(text))
+}
+
+/** Parses and validates an upload of `server.properties`. Throws ApiError if it is invalid. */
+export function parseServerProperties(bytes: Uint8Array): Configs {
   const name = 'serverProperties'
   try {
-    const text = decodeText(Buffer.from(base64, 'base64'), { name, fallback: 'latin1' })
+    const text = decodeText(bytes, 'the file')
     const pairs = new Map(
       parseLines(text).filter(line => Array.isArray(line)) as [string, string][],
     )

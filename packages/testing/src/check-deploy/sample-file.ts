@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { closeSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { ConfigError } from '@klamm/base/env'
-import { detectEncoding } from '@klamm/base/node'
+import { strictDecoder } from '@klamm/base/node'
 import type { Entry } from '@klamm/client/internal/deploy-check'
 
 export type Line = Entry & { readonly queue: string }
@@ -154,9 +154,16 @@ function* linesOf(file: string | URL): Generator<string> {
   const read = (): Buffer => chunk.subarray(0, readSync(descriptor, chunk))
   try {
     let [bytes, rest] = [read(), '']
-    const decoder = new TextDecoder(detectEncoding(bytes).encoding)
+    const decoder = strictDecoder(bytes)
+    const decoded = (part: Buffer): string => {
+      try {
+        return decoder.decode(part, { stream: true })
+      } catch {
+        throw new Error('it is not valid UTF-8; save it as UTF-8')
+      }
+    }
     for (; bytes.length > 0; bytes = read()) {
-      const lines = decoder.decode(bytes, { stream: true }).split(/\r\n?|\n/)
+      const lines = decoded(bytes).split(/\r\n?|\n/)
       lines[0] = rest + lines[0]
       rest = lines.pop() ?? ''
       if (rest.length > limits.lineLength) throw new Error('a line is longer than any job')

@@ -10,7 +10,7 @@ const record = (event, fields) => {
   appendFileSync(process.env.EVENTS, `${JSON.stringify({ event, pid: process.pid, ...fields })}\n`)
 }
 const log = (fields, message) => record('log', { message, fields })
-const logger = { child: () => logger, level: 'info', debug: log, info: log, warn: log, error: log }
+const logger = { messageFirst: false, level: 'info', debug: log, info: log, warn: log, error: log }
 
 const broker = await startBroker({ ...JSON.parse(process.env.OPTIONS), logger })
 const server = createServer()

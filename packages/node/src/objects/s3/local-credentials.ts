@@ -17,7 +17,7 @@ const keySettings = /^aws_(?:access_key_id|secret_access_key|session_token)$/i
 
 /** Reads AWS's shared credentials file, or the JSON of `keysInJson`. */
 export function keysFromFile(path: string, profile: string | undefined): Keys {
-  const text = readTextFile(path, { fallback: 'windows-1252' })
+  const text = readTextFile(path)
   if (text.trimStart().startsWith('{')) return keysInJson(text, path)
   const sections = awsSections(text, path, name => keySettings.test(name))
   const wanted = profile ?? (sections.length === 1 ? sections[0]?.name : 'default') ?? 'default'

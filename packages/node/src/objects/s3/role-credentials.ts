@@ -6,7 +6,7 @@ import { type HttpRequest, type HttpResponse, readTextFile } from '@klamm/base/n
 import { keysInJson, keysOf } from './local-credentials.ts'
 import { Route } from './route.ts'
 import type { Variables } from './variables.ts'
-import { errorCodeOf, textsOf } from './xml.ts'
+import { errorCodeOf, textsIn } from './xml.ts'
 
 export interface Sts {
   readonly url: URL
@@ -76,10 +76,10 @@ export async function keysFromSts(identity: WebIdentity): Promise<unknown> {
   const name = `STS at ${url.host}`
   const response = await ask(name, url, route, { method: 'POST', headers, body })
   if (response.status !== 200) throw refusal(name, response, stsAdvice.get(errorCodeOf(response)))
-  const xml = response.body.toString()
+  const texts = textsIn(response.body.toString())
   const fields = ['AccessKeyId', 'SecretAccessKey', 'SessionToken', 'Expiration'].map(field => [
     field,
-    textsOf(xml, field)[0]?.trim(),
+    texts.get(field)?.[0]?.trim(),
   ])
   return keysOf(Object.fromEntries(fields), 'its response')
 }

@@ -5,7 +5,7 @@ import { type ObjectRange, type ObjectStore, ObjectStoreError } from '@klamm/bas
 import type { HttpResponse } from '@klamm/base/node'
 import { checkKey, missingObject, shortObject } from '../keys.ts'
 import type { S3Client } from './s3-client.ts'
-import { textsOf } from './xml.ts'
+import { textsIn } from './xml.ts'
 
 /** Far above the largest manifest. It limits what a wrong endpoint can make us hold. */
 const maxObjectBytes = 512 * 1024 * 1024
@@ -115,11 +115,12 @@ interface Page {
 
 /** Undefined for anything but a whole list, which must never pass for an empty or shorter one. */
 function pageOf(xml: string, prefix: string, token: string | undefined): Page | undefined {
-  if (!/<\/ListBucketResult>\s*$/.test(xml)) return undefined
-  const isTruncated = textsOf(xml, 'IsTruncated')[0] === 'true'
-  const next = isTruncated ? textsOf(xml, 'NextContinuationToken')[0] : undefined
+  const texts = textsIn(xml)
+  if (!texts.has('ListBucketResult')) return undefined
+  const isTruncated = texts.get('IsTruncated')?.[0] === 'true'
+  const next = isTruncated ? texts.get('NextContinuationToken')?.[0] : undefined
   if (isTruncated && (!next || next === token)) return undefined
-  const keys = [...textsOf(xml, 'Key'), ...textsOf(xml, 'Prefix')].filter(key => key !== '')
+  const keys = ['Key', 'Prefix'].flatMap(name => texts.get(name) ?? []).filter(key => key !== '')
   if (!keys.every(key => key.startsWith(prefix))) return undefined
   // The empty name is the request's own prefix, or an object that a console made for the folder.
   return { names: keys.map(key => key.slice(prefix.length)).filter(name => name !== ''), next }

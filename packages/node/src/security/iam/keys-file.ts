@@ -34,11 +34,7 @@ const invisible = /[\p{Cc}\p{Cf}\u00a0]/u
  * the previous keys stay in use. Throws ConfigError if the first read fails.
  */
 export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): KeysFile {
-  const read = () => {
-    const warn: Warn = warning => log.warn(warning)
-    const text = readTextFile(path, { fallback: 'windows-1252', onFallback: warn })
-    return parseKeysFile(text, path, warn)
-  }
+  const read = () => parseKeysFile(readTextFile(path), path, warning => log.warn(warning))
   let version = versionOf(path)
   let keys = read()
   // A file without keys is an error only at startup; emptying the file later revokes all keys.

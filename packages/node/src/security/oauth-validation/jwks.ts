@@ -43,12 +43,12 @@ const minBackoffMs = 100
  */
 export function fileJwks(url: URL, log: Logger): Jwks {
   const path = fileURLToPath(url)
-  let text = readTextFile(path, { maxBytes: maxJwksBytes })
+  let text = readTextFile(path, maxJwksBytes)
   let keys = parseJwks(text, path)
   let reported: string | undefined
   const reload = (): void => {
     try {
-      const current = readTextFile(path, { maxBytes: maxJwksBytes })
+      const current = readTextFile(path, maxJwksBytes)
       if (current !== text) {
         keys = parseJwks(current, path)
         text = current
@@ -134,7 +134,7 @@ export class RemoteJwks implements Jwks {
     // Omit the URL's query string, which may contain a secret.
     const name = `${this.#url.origin}${this.#url.pathname}`
     try {
-      this.#keys = parseJwks(decodeText(await download(this.#url), { name }), name)
+      this.#keys = parseJwks(decodeText(await download(this.#url), name), name)
       this.#fetchedMs = nowMs
       this.#isFailing = false
       this.#failures.reset()

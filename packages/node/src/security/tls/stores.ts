@@ -211,7 +211,7 @@ function contentsOf(bytes: Buffer, path: string, password: string | undefined): 
   if (format === 'DER') {
     return { certificates: [stored(new X509Certificate(bytes), true)], privateKey: undefined }
   }
-  return readPem(decodeText(bytes, { name: path, fallback: 'latin1' }))
+  return readPem(decodeText(bytes, path))
 }
 
 function reasonOf(error: unknown): string {
