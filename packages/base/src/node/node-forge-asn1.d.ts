@@ -2,5 +2,5 @@
 
 declare module 'node-forge/lib/asn1.js' {
   const asn1: typeof import('node-forge').asn1
-  export default asn1
+  export = asn1
 }

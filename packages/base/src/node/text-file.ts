@@ -71,7 +71,7 @@ export function decodeText(bytes: Uint8Array, name: string): string {
   }
   // UTF-32, and UTF-16 without a byte order mark, can pass for valid text that is full of NULs.
   if (text.includes('\0')) {
-    throw new ConfigError(`${name} is not UTF-8 text: it contains NUL bytes; save it as UTF-8`)
+    throw new ConfigError(`${name} is not a text file in UTF-8: it has NUL bytes; save it as UTF-8`)
   }
   // In concatenated files, a byte order mark can also appear at the start of a later line.
   return text.replaceAll(lineEnd, '\n').replaceAll(/(?<=^|\n)\uFEFF+/g, '')
