@@ -27,13 +27,15 @@ export function textsIn(xml: string): ReadonlyMap<string, readonly string[]> {
     if (texts.get(name)?.push(text) === undefined) texts.set(name, [text])
     text = ''
   }
-  parser.onerror = error => {
-    throw error
+  const invalid = new Error('invalid XML')
+  parser.onerror = () => {
+    throw invalid
   }
   try {
     parser.write(xml)
-  } catch {
+  } catch (error) {
     // The callers report what is missing; the parser's message could quote a secret.
+    if (error !== invalid) throw error
   }
   return texts
 }
