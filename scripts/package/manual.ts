@@ -17,7 +17,8 @@ const readmeNote = `> You are reading the installed package.
 /** The contents by path, which is the same in the package and in the repository. */
 export function manualFiles(): ReadonlyMap<string, string | Buffer> {
   const extensions = ['.md', '.json', '.yaml', '.png', '.svg', '.env', '.service']
-  const paths = filesBelow(['README.md', 'SECURITY.md', 'docs', 'deploy'], extensions)
+  const roots = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'docs', 'deploy']
+  const paths = filesBelow(roots, extensions)
   const shipped = new Set(paths.filter(path => !path.startsWith('docs/internals/')))
   const contentsOf = (path: string): string | Buffer => {
     if (!path.endsWith('.md')) return readFileSync(join(repositoryRoot, path))
