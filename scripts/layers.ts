@@ -189,8 +189,8 @@ const nodeImporters: readonly Permission[] = [
     why: 'signals, and the processes of a host that share a broker',
   },
   {
-    files: ['packages/cluster/src/service/{legacy/*,join-at-start,threads/*}.ts'],
-    why: "the default broker follows the application's servers and threads",
+    files: ['packages/cluster/src/service/{join-warning,threads/*}.ts'],
+    why: "the default broker follows the application's processes and threads",
   },
   {
     files: ['packages/testing/src/check-handler/{shifted-globals,captured-variables,trial}.ts'],

@@ -1,8 +1,7 @@
 // Warns of options that a client or its call does not have, such as those of KafkaJS. They are
-// not refused, because released programs pass them.
+// not refused, because programs that come from KafkaJS pass them.
 
 import type { Logger } from '@klamm/base/env'
-import { KafkaError } from './errors.ts'
 
 const names = {
   'new Kafka': `clientId brokers ssl sasl authenticationRetryMs connectionTimeoutMs requestTimeoutMs
@@ -59,27 +58,10 @@ export function warnOfIgnored<P extends Place, Options extends object>(
     if (known.includes(option) || Reflect.get(options, option) === undefined) continue
     const isMeant = (name: string) => name === option || name === `${option}Ms`
     const [here, ofOwner] = [known.find(isMeant), namesOf(owner).find(isMeant)]
-    const otherwise = ofOwner ? `pass ${ofOwner} to ${owner}` : `it has ${known.join(', ')}`
+    const listed = known.filter(name => name !== 'defaults').join(', ')
+    const otherwise = ofOwner ? `pass ${ofOwner} to ${owner}` : `it has ${listed}`
     const advice = here ? `use ${here}` : otherwise
     log.warn(`${option} is not an option of ${place}, and is ignored; ${advice}`, { option })
-  }
-}
-
-/**
- * For an option whose name an earlier release ignored, so that working programs may pass anything.
- * Unless `isStrict`, an invalid value causes a warning, and the result is undefined.
- */
-export function ignoreIfInvalid<T>(
-  log: Logger,
-  isStrict: boolean,
-  resolve: () => T,
-): T | undefined {
-  try {
-    return resolve()
-  } catch (error) {
-    if (isStrict || !KafkaError.is(error)) throw error
-    log.warn(`an invalid option is ignored: ${error.message}`)
-    return undefined
   }
 }
 

@@ -1,7 +1,6 @@
 // The entry point: one `Kafka` per cluster, which creates producers, consumers and admin clients.
 
 import type { Buffer } from 'node:buffer'
-import { defaultsReleases } from '@klamm/base/defaults'
 import { releaseVersion } from '@klamm/base/version'
 import { Admin } from './admin/admin.ts'
 import type { AdminCallOptions } from './admin/retry-loop.ts'
@@ -10,8 +9,7 @@ import { Consumer, closeWithoutCaller } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-options.ts'
 import { type ClientCore, openCore } from './core.ts'
 import { loggerOf } from './default-env.ts'
-import { ignoreIfInvalid, warnOfIgnored } from './ignored-options.ts'
-import { checkOneOf } from './option-checks.ts'
+import { warnOfIgnored } from './ignored-options.ts'
 import { type KafkaOptions, resolveOptions } from './options.ts'
 import { Pipeline, type PipelineOptions, pipelineOptionsOf } from './pipeline/pipeline.ts'
 import type { RawData } from './producer/messages.ts'
@@ -37,6 +35,9 @@ import { ShareConsumer } from './share/share-consumer.ts'
 import type { ShareConsumerOptions } from './share/share-options.ts'
 import { unlimitedCloseOf } from './unlimited-close.ts'
 
+/** How often producers and consumers check for new partitions and topics, by default. */
+const topicRefreshMs = 5_000
+
 /** The entry point of the client: creates producers, consumers, queues and admin clients. */
 export class Kafka {
   readonly #options: KafkaOptions
@@ -53,7 +54,6 @@ export class Kafka {
     resolveOptions(options)
     const log = loggerOf(options)
     warnOfIgnored(log, 'new Kafka', options)
-    ignoreIfInvalid(log, false, () => checkOneOf('defaults', options.defaults, defaultsReleases))
     warnOfIgnored(log, 'retry', options.retry)
     this.#options = options
     this.#owner = owner
@@ -221,8 +221,8 @@ export class Kafka {
     return producer
   }
 
-  #setTopicRefresh({ metadata, options }: ClientCore): void {
-    metadata.refreshEvery(this.#options.metadataMaxAgeMs ?? options.defaults.topicRefreshMs)
+  #setTopicRefresh({ metadata }: ClientCore): void {
+    metadata.refreshEvery(this.#options.metadataMaxAgeMs ?? topicRefreshMs)
   }
 
   #openCore(): ClientCore {

@@ -1,12 +1,6 @@
 // Options of the `Kafka` constructor, with their defaults and validation.
 
 import type { BackoffOptions } from '@klamm/base'
-import {
-  type DefaultSettings,
-  type Defaults,
-  defaultSettings,
-  defaultsReleases,
-} from '@klamm/base/defaults'
 import { type Address, hostProblem, type Logger } from '@klamm/base/env'
 import type { ApplicationLogger, LogLevel, TlsConnectOptions } from '@klamm/base/node'
 import type { ClientEnv } from './env.ts'
@@ -39,7 +33,10 @@ export interface KafkaOptions {
   readonly requestTimeoutMs?: number
   /** Backoff between retries, in ms. Default: 100, growing to 1,000. */
   readonly retry?: { readonly initialMs?: number; readonly maxMs?: number }
-  /** How long cached metadata is used before it is refreshed, in ms. Default: 5 min. */
+  /**
+   * How long cached metadata is used before it is refreshed, in ms. Default: 5 min, and 5 s for the
+   * topics of producers and consumers, so that they notice new partitions.
+   */
   readonly metadataMaxAgeMs?: number
   /**
    * A logger such as pino, winston or `console`, or a log level. With a level, messages of at least
@@ -53,8 +50,8 @@ export interface KafkaOptions {
   readonly env?: Partial<ClientEnv>
   /** Aborting this signal closes every producer, consumer and admin client of this `Kafka`. */
   readonly signal?: AbortSignal
-  /** Opts in to the better defaults of producers and consumers up to this release. */
-  readonly defaults?: Defaults | undefined
+  /** @internal Has no effect. */
+  readonly defaults?: string | undefined
 }
 
 /** `KafkaOptions` after validation, with defaults applied. */
@@ -67,7 +64,6 @@ export interface ResolvedOptions {
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
   readonly metadataMaxAgeMs: number
-  readonly defaults: DefaultSettings
   readonly signal: AbortSignal | undefined
 }
 
@@ -110,7 +106,6 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
     requestTimeoutMs: Math.min(requestTimeoutMs, maxRequestTimeoutMs),
     retry: { initialMs, maxMs },
     metadataMaxAgeMs: positiveMs('metadataMaxAgeMs', options.metadataMaxAgeMs, 300_000),
-    defaults: defaultSettings(defaultsReleases.find(release => release === options.defaults)),
     signal: options.signal,
   }
 }

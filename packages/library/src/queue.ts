@@ -10,7 +10,7 @@ import type {
   TopicDefinition,
 } from '@klamm/client/queue'
 import { defaultClient } from '@klamm/cluster/internal/service/default-client'
-import { joinAtStart } from '@klamm/cluster/internal/service/join-at-start'
+import { warnUnlessJoined } from '@klamm/cluster/internal/service/join-warning'
 
 export * from '@klamm/client/queue'
 export {
@@ -20,8 +20,8 @@ export {
 } from '@klamm/cluster/internal/service/default-client'
 
 /**
- * Defines a queue and its jobs, without any I/O. The queue is opened when it is first used. With
- * `KLAMM_BROKER_JOIN` and a data directory, a server joins its cluster once it listens.
+ * Defines a queue and its jobs, without any I/O. The queue is opened when it is first used.
+ * An instance of a service must call `defaultBroker()` at its start, to join its cluster.
  */
 export function defineQueue<
   Jobs extends Readonly<Record<string, JobSchemas>>,
@@ -32,7 +32,7 @@ export function defineQueue<
   options: DefineQueueOptions<Jobs, State, Output>,
 ): QueueDefinition<Jobs, State, Output> {
   const definition = definitionOf(name, options, defaultClient)
-  if (options.client === undefined) joinAtStart(options.defaults as never)
+  if (options.client === undefined) warnUnlessJoined()
   return definition
 }
 
@@ -44,6 +44,6 @@ export function defineTopic<
   Events extends Readonly<Record<string, NonNullable<JobSchemas['data']>>>,
 >(name: string, options: DefineTopicOptions<Events>): TopicDefinition<Events> {
   const definition = topicDefinitionOf(name, options, defaultClient)
-  if (options.client === undefined) joinAtStart(options.defaults as never)
+  if (options.client === undefined) warnUnlessJoined()
   return definition
 }

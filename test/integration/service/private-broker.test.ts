@@ -4,11 +4,8 @@ import { spawnSync } from 'node:child_process'
 import { chmodSync, cpSync, mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
-import { SocketNetwork } from '@klamm/base/node'
 import type * as Cluster from '@klamm/cluster'
-import { receive, send } from '@klamm/cluster/internal/service/sharing/messages'
 import { peerPortOf } from '@klamm/cluster/internal/service/sharing/owner-address'
-import { readContact } from '@klamm/cluster/internal/service/sharing/owner-lock'
 import { expect, onTestFinished, test } from 'vitest'
 import { bundledApplication, bundledCommand, requireBundled } from '../package/bundled.ts'
 
@@ -50,19 +47,6 @@ test('the directory gives access, and the port alone does not', async () => {
 test('allowUnauthenticated opens the port', async () => {
   const { address } = await start('open', { allowUnauthenticated: true })
   expect(await queuesAt(address)).toEqual(['mail'])
-})
-
-test('the port needs no secret until a process of 0.5.0 has closed', async () => {
-  const { broker, dataDirectory, address } = await start('mixed')
-  const { path, token } = readContact(dataDirectory)!
-  const link = await new SocketNetwork().connect({ kind: 'unix', path })
-  send(link, { kind: 'hello', token })
-  await new Promise(onMessage => receive(link, 65_536, { onMessage, onClose() {} }))
-  send(link, { kind: 'closing' })
-  expect(await queuesAt(address)).toEqual(['mail'])
-  expect(`${(await broker.health()).cluster.warnings}`).toContain('open to all users')
-  link.end()
-  await expect(list('-b', address)).rejects.toThrow(refusal)
 })
 
 test('another user is refused', async ({ skip }) => {

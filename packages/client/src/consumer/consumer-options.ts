@@ -1,7 +1,6 @@
 // The consumer's options, with their defaults and validation.
 
 import type { Buffer } from 'node:buffer'
-import { defaultSettings } from '@klamm/base/defaults'
 import { invalid } from '../errors.ts'
 import { isReadCommitted } from '../isolation-level.ts'
 import { checkNonEmpty, checkOneOf, mustBe, positiveInt32 } from '../option-checks.ts'
@@ -76,7 +75,7 @@ export interface ConsumerOptions<K = Buffer, V = Buffer>
   readonly sessionTimeoutMs?: number | undefined
   /**
    * Time between heartbeats. They continue while handlers run, unless a handler blocks the event
-   * loop. Default: 3 s, or 500 ms with `defaults: '0.8'`.
+   * loop. A member learns of a rebalance from them. Default: 500 ms.
    */
   readonly heartbeatIntervalMs?: number | undefined
   /**
@@ -94,7 +93,10 @@ export interface ConsumerOptions<K = Buffer, V = Buffer>
   readonly autoCommitIntervalMs?: number | undefined
   /** Memory limit for prefetched records across all partitions, in bytes. Default: 32 MiB. */
   readonly maxBufferedBytes?: number | undefined
-  /** Bytes requested per partition per fetch. Up to twice as many are buffered. Default: 1 MiB. */
+  /**
+   * Bytes requested per partition per fetch. Up to twice as many are buffered. Default: 1 MiB, which
+   * doubles up to 8 MiB while the handler waits for messages.
+   */
   readonly maxBytesPerPartition?: number | undefined
   /** The broker waits up to `maxWaitMs` for this many bytes before it responds. Default: 1. */
   readonly minBytes?: number | undefined
@@ -179,8 +181,6 @@ export interface ResolvedConsumerOptions<K, V> {
  */
 export function resolveConsumerOptions<K, V>(
   options: ConsumerOptions<K, V>,
-  defaults = defaultSettings(undefined),
-  checkHook = (validate: () => void): void => validate(),
 ): ResolvedConsumerOptions<K, V> {
   const { groupId, partitions, topics = [], fromBeginning = false } = options
   if (groupId === undefined && partitions === undefined) {
@@ -192,7 +192,7 @@ export function resolveConsumerOptions<K, V>(
   }
   const groupProtocol = checkGroupProtocol(options)
   const sessionTimeoutMs = positive(options, 'sessionTimeoutMs', 45_000)
-  const heartbeatIntervalMs = positive(options, 'heartbeatIntervalMs', defaults.heartbeatIntervalMs)
+  const heartbeatIntervalMs = positive(options, 'heartbeatIntervalMs', 500)
   if (heartbeatIntervalMs >= sessionTimeoutMs) {
     const rule = `must be less than sessionTimeoutMs (${sessionTimeoutMs}), typically a third of it`
     throw invalid(`heartbeatIntervalMs ${rule}, got ${heartbeatIntervalMs}`)
@@ -215,7 +215,7 @@ export function resolveConsumerOptions<K, V>(
     autoCommitIntervalMs: positive(options, 'autoCommitIntervalMs', 5_000),
     maxBufferedBytes: positive(options, 'maxBufferedBytes', 32 * 1024 * 1024),
     maxBytesPerPartition: positive(options, 'maxBytesPerPartition', 1024 * 1024),
-    maxFetchGrowth: options.maxBytesPerPartition === undefined ? defaults.maxFetchGrowth : 1,
+    maxFetchGrowth: options.maxBytesPerPartition === undefined ? 8 : 1,
     minBytes: positive(options, 'minBytes', 1),
     maxWaitMs: positive(options, 'maxWaitMs', 500),
     isReadCommitted: isReadCommitted(options.isolationLevel),
@@ -223,7 +223,7 @@ export function resolveConsumerOptions<K, V>(
     key: options.key,
     value: options.value,
     ...resolveFailures(options),
-    hooks: resolveHooks(options, checkHook),
+    hooks: resolveHooks(options),
     allowQueueTopics: options.allowQueueTopics === true,
     retryForMs: retryForMsOf(options),
     maxRestarts: options.restart?.maxRestarts ?? 5,

@@ -4,7 +4,7 @@ import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
-import { ignoreIfInvalid, warnOfIgnored } from '../ignored-options.ts'
+import { warnOfIgnored } from '../ignored-options.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
 import { noteCloseTimeout } from '../unlimited-close.ts'
 import { caughtUp } from './caught-up.ts'
@@ -97,9 +97,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   /** Takes ownership of `core`. Throws ERR_INVALID_ARGUMENT for invalid options. */
   constructor(core: ClientCore, options: ConsumerOptions<K, V>) {
     this.#core = core
-    this.#options = resolveConsumerOptions(options, core.options.defaults, validate =>
-      this.#ifValid(validate),
-    )
+    this.#options = resolveConsumerOptions(options)
     this.#topics = this.#options.topics
     this.#events = new EventHub(core.env.log)
     this.#recordErrors = new RecordErrors(core, this.#options, this.#events)
@@ -212,7 +210,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     options: SignalOptions & ConsumerBatchOptions = {},
   ): AsyncIterableIterator<Batch<K, V>, undefined> {
     const { maxBytesPerPartition } = this.#options
-    const limits = this.#ifValid(() => batchLimitsOf(options))
+    const limits = batchLimitsOf(options)
     const sourceOf = ({ delivery }: Engine<K, V>) =>
       batchSource(delivery, maxBytesPerPartition, limits?.size)
     return this.#stream(sourceOf, options, limits)
@@ -273,8 +271,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /**
    * Moves a partition's position and discards its prefetched records. If the partition is not
-   * assigned yet, the seek takes effect when it is. With rebalance hooks or `defaults: '0.8'`, it
-   * is discarded once the member has joined its group without that partition.
+   * assigned yet, the seek takes effect when it is. It is discarded once
+   * the member has joined its group without that partition.
    */
   seek(target: TopicPartition & SeekTarget): void {
     this.#checkOpenOrFlushing()
@@ -545,16 +543,11 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   #batchLimitsOf(run: RunOptions<K, V>): BatchLimits | undefined {
     // An instance of a class with a method `eachBatch` may have a field `size` of its own.
     if (Object.getPrototypeOf(Object.getPrototypeOf(run) ?? run) !== null) return undefined
-    if (run.eachBatch !== undefined) return this.#ifValid(() => batchLimitsOf(run))
+    if (run.eachBatch !== undefined) return batchLimitsOf(run)
     if ((run.size ?? run.maxWait) !== undefined) {
       this.#core.env.log.warn('size and maxWait are ignored with eachMessage; use eachBatch')
     }
     return undefined
-  }
-
-  #ifValid<T>(resolve: () => T): T | undefined {
-    const { env, options } = this.#core
-    return ignoreIfInvalid(env.log, options.defaults.refusesInvalidOptions, resolve)
   }
 
   #checkOpenOrFlushing(): void {

@@ -38,20 +38,14 @@ export interface RebalanceHooks {
   readonly onPartitionsLost?: Hook<RebalanceContext> | undefined
 }
 
-/** Undefined if there is no hook. `check` runs the validation of each, which throws. */
-export function resolveHooks(
-  options: RebalanceHooks,
-  check: (validate: () => void) => void,
-): RebalanceHooks | undefined {
+/** Undefined if there is no hook. Throws ERR_INVALID_ARGUMENT. */
+export function resolveHooks(options: RebalanceHooks): RebalanceHooks | undefined {
   const names = ['onPartitionsAssigned', 'onPartitionsRevoked', 'onPartitionsLost'] as const
   const hooks = names.flatMap(name => {
     const hook: unknown = options[name]
     if (hook === undefined) return []
     if (typeof hook === 'function') return [[name, hook.bind(options)]]
-    check(() => {
-      throw mustBe(name, 'a function', hook)
-    })
-    return []
+    throw mustBe(name, 'a function', hook)
   })
   return hooks.length === 0 ? undefined : Object.fromEntries(hooks)
 }

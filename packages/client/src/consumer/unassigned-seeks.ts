@@ -24,11 +24,11 @@ export class UnassignedSeeks<K, V> {
     // If the member has its share of the topic, decide now. `check` waits for hooks and for the
     // coordinator, and a rebalance could bring the partition meanwhile.
     const hasShare = (): boolean => [...owned.values()].some(({ topic }) => topic === seek.topic)
-    if (this.#expires && group !== undefined && hasShare()) this.#report([key])
+    if (group !== undefined && hasShare()) this.#report([key])
     else this.check()
   }
 
-  /** Once the member has its assignment, warns of the seeks that remain, or discards them. */
+  /** Once the member has its assignment, discards the seeks that remain. */
   check(): void {
     const engine = this.#engine
     if (this.#isWaiting || this.#seeks.size === 0 || engine.group === undefined) return
@@ -64,19 +64,11 @@ export class UnassignedSeeks<K, V> {
     }
   }
 
-  get #expires(): boolean {
-    const { core, options } = this.#engine
-    return core.options.defaults.seeksExpire || options.hooks !== undefined
-  }
-
   #report(partitions: readonly string[]): void {
     const { core, options } = this.#engine
     if (partitions.length === 0) return
-    const expires = this.#expires
-    if (expires) for (const key of partitions) this.#seeks.delete(key)
-    const outcome = expires
-      ? 'is discarded: seek in onPartitionsAssigned instead'
-      : 'will apply at a later rebalance, and may repeat or skip messages: seek only assigned partitions'
+    for (const key of partitions) this.#seeks.delete(key)
+    const outcome = 'is discarded: seek in onPartitionsAssigned instead'
     const fields = { groupId: options.groupId, partitions }
     core.env.log.warn(`a seek for a partition that this member does not own ${outcome}`, fields)
   }

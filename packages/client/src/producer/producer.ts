@@ -81,11 +81,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
    */
   constructor(core: ClientCore, given: ProducerOptions<K, V> = {}) {
     const { env, options: coreOptions } = core
-    const options = resolveProducerOptions(
-      given,
-      env.random.fork('producer'),
-      core.options.defaults.spreadsKeylessRecords,
-    )
+    const options = resolveProducerOptions(given, env.random.fork('producer'))
     const onReady = (): void => this.#sender.wake()
     const driver =
       options.transactions &&

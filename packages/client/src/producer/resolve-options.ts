@@ -45,7 +45,6 @@ const stickyRunBytes = 64 * 1024
 export function resolveProducerOptions<K, V>(
   options: ProducerOptions<K, V>,
   random: Random,
-  spreads = false,
 ): ResolvedProducerOptions {
   const acks = acksOf(options.acks ?? 'all')
   const isIdempotent = options.idempotent ?? acks === 'all'
@@ -85,12 +84,7 @@ export function resolveProducerOptions<K, V>(
     onFull,
     deliveryTimeoutMs: milliseconds('deliveryTimeoutMs', options.deliveryTimeoutMs ?? 120_000, 1),
     maxInFlight,
-    partitioner: partitionerOf(
-      options.partitioner,
-      Math.min(batchBytes, stickyRunBytes),
-      random,
-      spreads,
-    ),
+    partitioner: partitionerOf(options.partitioner, Math.min(batchBytes, stickyRunBytes), random),
     moves: movesOf(options),
     allowAutoTopicCreation: options.allowAutoTopicCreation ?? true,
     transactions,
@@ -132,13 +126,11 @@ function partitionerOf(
   given: ProducerOptions<never, never>['partitioner'],
   runBytes: number,
   random: Random,
-  spreads: boolean,
 ): Partitioner {
   if (typeof given === 'function') return { partition: given }
   if (typeof given === 'object' && typeof given.partition === 'function') return given
   const name = given ?? 'murmur2'
-  const named =
-    typeof name === 'string' ? partitionerNamed(name, runBytes, random, spreads) : undefined
+  const named = typeof name === 'string' ? partitionerNamed(name, runBytes, random) : undefined
   if (named !== undefined) return named
   throw invalid(
     `partitioner must be murmur2, sticky, roundRobin, kafkajsLegacy or a custom partitioner, got ${String(name)}`,

@@ -1,14 +1,11 @@
 // Tracks the clients that were created from a cluster and are still open. The cluster closes them
 // before it stops its brokers, so that they can commit offsets, leave groups and flush records.
 
-import { type Clock, waitAtMost } from '@klamm/base/env'
+import type { Clock } from '@klamm/base/env'
 import type { ClientOwner, OwnedClient } from '@klamm/client'
 
 /** How long `close` waits for a consumer or a producer by default, in ms. */
 export const defaultCloseMs = 5_000
-
-/** The end of a default timeout, in which a consumer still commits and leaves its group, in ms. */
-const lastMs = 2_000
 
 export class OpenClients implements ClientOwner {
   /** The clock that the clients follow. Undefined for real time. */
@@ -75,21 +72,6 @@ export class OpenClients implements ClientOwner {
 
   get hasConsumers(): boolean {
     return this.#consumers.length > 0
-  }
-
-  /**
-   * Closes the consumers beside the application's own shutdown. Each has its default timeout,
-   * unless the application closes it too, before or meanwhile. Never rejects.
-   */
-  async stopConsumers(): Promise<void> {
-    const stop = async (client: OwnedClient): Promise<void> => {
-      const { unlimitedClose, defaultCloseMs: timeoutMs = defaultCloseMs } = client
-      if (unlimitedClose === undefined) return await this.#closeOne(client, undefined)
-      const closed = Promise.allSettled([unlimitedClose.start()])
-      await waitAtMost(closed, this.#clock, timeoutMs - lastMs)
-      await (unlimitedClose.isLimited() ? closed : this.#closeOne(client, lastMs))
-    }
-    await Promise.all(this.#consumers.map(stop))
   }
 
   get #consumers(): OwnedClient[] {

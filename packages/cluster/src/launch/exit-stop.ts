@@ -55,7 +55,7 @@ export function skipStopAtExit(): void {
 }
 
 /** Blocks until the brokers have stopped, within the limit. */
-export function stopThreads(): void {
+function stopThreads(): void {
   const running = [...threads].filter(({ state }) => Atomics.load(state, 0) === exitStates.running)
   // Libraries also emit `exit` themselves, and the limit applies once.
   skipStopAtExit()

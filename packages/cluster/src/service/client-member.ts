@@ -37,6 +37,9 @@ export function brokerOver(
     stop: async () => void (await watch[Symbol.asyncDispose]()),
     ...facts,
   }
-  const runner = new LifecycleRunner(defaultLog(), { isOnDemand: true })
-  return ServiceBroker.start(Promise.resolve(member), runner)
+  const runner = new LifecycleRunner(defaultLog(), {})
+  return ServiceBroker.start(Promise.resolve(member), runner, {
+    isOnDemand: true,
+    handlesSignals: () => false,
+  })
 }

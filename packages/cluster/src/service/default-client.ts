@@ -2,7 +2,6 @@
 // to start one.
 
 import { nodeClock } from '@klamm/base/clock'
-import type { Defaults } from '@klamm/base/defaults'
 import { ConfigError, simulatedClient } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
@@ -12,15 +11,14 @@ import {
   newestTestCluster,
   offerBroker,
   processDefaults,
-  takeUnusedBroker,
 } from './process-defaults.ts'
 import type { ServiceBroker } from './service-broker.ts'
-import { serviceSettings } from './service-settings.ts'
+import { checkHandleSignals } from './service-settings.ts'
 
 /** Options of `defaultBroker`. They hold for the process, also if its broker already runs. */
 export interface DefaultBrokerOptions {
-  /** Opts in to the better defaults of a release. Default: `KLAMM_BROKER_DEFAULTS`. */
-  readonly defaults?: Defaults | undefined
+  /** @internal Has no effect. */
+  readonly defaults?: string | undefined
   /** A logger such as pino, winston or `console`. Default: lines of JSON on standard error. */
   readonly logger?: ApplicationLogger | undefined
   /** With false, Klamm listens to SIGTERM and SIGINT only after `closeOnSignal`. Default: true. */
@@ -65,18 +63,17 @@ export async function defaultBroker(options?: DefaultBrokerOptions): Promise<Ser
   if (!isAllowed) forbidDevelopmentDirectory()
   const hasChanged = options ? declare(options) : false
   const broker = await findBroker()
-  // The broker may be of another copy of Klamm, and so of an earlier release.
-  if (hasChanged) broker.reconfigure?.()
+  if (hasChanged) broker.reconfigure()
   return broker
 }
 
-function declare({ defaults, handleSignals, logger }: DefaultBrokerOptions): boolean {
-  serviceSettings({ defaults, handleSignals }, {})
+function declare({ handleSignals, logger }: DefaultBrokerOptions): boolean {
+  checkHandleSignals(handleSignals)
   const methods = ['debug', 'info', 'warn', 'error'] as const
   const isUsable = methods.every(name => typeof logger?.[name] === 'function')
   if (logger !== undefined && !isUsable)
     process.emitWarning(`defaultBroker ignores a logger without the methods ${methods.join(', ')}`)
-  return declareForProcess({ defaults, handleSignals, logger: isUsable ? logger : undefined })
+  return declareForProcess({ handleSignals, logger: isUsable ? logger : undefined })
 }
 
 async function findBroker(): Promise<ServiceBroker> {
@@ -89,13 +86,8 @@ async function findBroker(): Promise<ServiceBroker> {
   if (tested !== undefined) return await tested.broker()
   if (defaults.obstacle !== undefined)
     throw new ConfigError(`this process cannot use a queue: ${defaults.obstacle}`)
-  defaults.onDemand = takeUnusedBroker() ?? startDefaultBroker()
+  defaults.onDemand = import('./on-demand.ts').then(({ startOnDemand }) => startOnDemand())
   return await offerBroker(defaults.onDemand)
-}
-
-export async function startDefaultBroker({ isUnused = false } = {}): Promise<ServiceBroker> {
-  const { startOnDemand } = await import('./on-demand.ts')
-  return await startOnDemand(isUnused)
 }
 
 /** A module may start a worker at its import, before the main module calls `startBroker`. */

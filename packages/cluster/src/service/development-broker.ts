@@ -17,7 +17,7 @@ import {
 } from './development-directory.ts'
 import { isInTestRunner, processDefaults } from './process-defaults.ts'
 import type { ServiceBroker } from './service-broker.ts'
-import { emptyDirectoryProblem, serviceSettings } from './service-settings.ts'
+import { emptyDirectoryProblem } from './service-settings.ts'
 import { startMember } from './start-broker.ts'
 
 /** How often a process checks that the directory still exists, in ms. */
@@ -29,7 +29,7 @@ export async function startInDevelopment(): Promise<ServiceBroker> {
   const log = defaultLog(writeDevelopmentLog)
   const dataDirectory = findDevelopmentDirectory(process.cwd(), text => log.warn(text))
   createIgnored(dataDirectory)
-  const doubt = emptyDirectoryProblem(process.env) ?? developmentDoubt(process.env)
+  const doubt = developmentDoubt(process.env)
   if (doubt !== undefined)
     log.warn(`jobs are stored in the development directory ${dataDirectory}: ${doubt}`)
   using stack = new DisposableStack()
@@ -70,11 +70,9 @@ function checkAllowed(): void {
         'development, set NODE_ENV=development',
     )
   }
-  const { ofDefinition, defaults = ofDefinition } = processDefaults().declared ?? {}
-  const { refusesDoubtfulDirectory } = serviceSettings({ defaults }, process.env)
-  const problem = refusesDoubtfulDirectory && emptyDirectoryProblem(process.env)
+  const problem = emptyDirectoryProblem(process.env)
   if (problem) throw new ConfigError(problem)
-  if (isInTestRunner() || (refusesDoubtfulDirectory && isTest(process.env))) {
+  if (isInTestRunner() || isTest(process.env)) {
     throw new ConfigError(
       'a test must not use the jobs of development: call useTestCluster of klamm/testing, and ' +
         'add jobs and start workers inside a test or hook',

@@ -9,7 +9,6 @@ import { nodeClock } from '@klamm/base/node'
 import type { LeftBehind } from '@klamm/broker'
 import { brokerName } from '@klamm/node/metrics/health'
 import { newPrivatePort } from '@klamm/node/peers/private-port'
-import type { Intent } from './core/events.ts'
 import type { Handlers, LifecycleRunner } from './lifecycle-runner.ts'
 import {
   type BrokerStatus,
@@ -25,7 +24,7 @@ import { type HostOptions, OwnBroker } from './own-broker.ts'
 import { hostRoute } from './routes.ts'
 import { findRole } from './sharing/find-role.ts'
 import type { OwnerLink } from './sharing/owner-link.ts'
-import { isEmptyDirectory, readContact, useDirectory, usedTwice } from './sharing/owner-lock.ts'
+import { useDirectory, usedTwice } from './sharing/owner-lock.ts'
 import { OwnerServer } from './sharing/owner-server.ts'
 import { differenceOf, digestOf, type SettingsDigest } from './sharing/settings-digest.ts'
 
@@ -36,7 +35,7 @@ interface Owned {
 }
 
 export class HostMember implements Member {
-  readonly host: NonNullable<Member['host']>
+  readonly settings: HostOptions['settings']
   readonly #options: HostOptions
   readonly #digest: SettingsDigest
   readonly #use: Disposable
@@ -60,8 +59,7 @@ export class HostMember implements Member {
     this.#options = options
     this.#runner = runner
     this.#digest = digestOf(settings)
-    const wasEmpty = isEmptyDirectory(settings.dataDirectory)
-    this.host = { settings, wasEmpty, use: () => runner.send({ kind: 'used' }) }
+    this.settings = settings
     this.#use = useDirectory(settings.dataDirectory)
   }
 
@@ -69,7 +67,7 @@ export class HostMember implements Member {
   static async start(options: HostOptions, runner: LifecycleRunner): Promise<HostMember> {
     const member = new HostMember(options, runner)
     runner.handle(member.#handlers())
-    runner.send({ kind: 'start', isUnused: options.isUnused === true })
+    runner.send({ kind: 'start' })
     try {
       await member.#started.promise
       return member
@@ -154,49 +152,34 @@ export class HostMember implements Member {
   }
 
   #handlers(): Handlers {
-    const { send, log } = this.#runner
-    const { dataDirectory } = this.#options.settings
+    const { send } = this.#runner
     const owned = (): Owned => present(this.#owned, 'this process is the owner')
-    const leave = async ({ broker }: Owned, timeoutMs: number): Promise<void> => {
-      using limit = new Deadline(nodeClock, timeoutMs, 'leaving')
-      await broker.leave(limit.signal)
-    }
     return {
-      seek: ({ intent }) =>
-        this.#seek(intent).catch((error: Error) => send({ kind: 'seekFailed', error })),
+      seek: () => this.#seek().catch((error: Error) => send({ kind: 'seekFailed', error })),
       cancelSeek: () => this.#seeking.abort(),
-      lookForOwner: () => readContact(dataDirectory) && send({ kind: 'ownerAppeared' }),
-      launch: ({ isUnused }) => {
-        const broker = this.#own(present(this.#lock, 'a launch has the lock'), isUnused)
+      launch: () => {
+        const broker = this.#own(present(this.#lock, 'a launch has the lock'))
         return (this.#isStarting ? broker.start() : broker.takeOver()).then(
           () => send({ kind: 'launched' }),
           (error: Error) => send({ kind: 'launched', error }),
         )
       },
       started: ({ error }) => (error ? this.#started.reject(error) : this.#started.resolve()),
-      markUsed: () => owned().broker.use(),
-      sendIntent: ({ intent }) => this.#link?.announceIntent(intent),
-      announceYield: ({ isAbandoned }) => owned().broker.announceYield(isAbandoned),
-      yield: async ({ leave: leaves, timeoutMs }) => {
-        const former = owned()
-        this.#owned = undefined
-        if (leaves) await leave(former, timeoutMs)
-        await stopOwning(former, { timeoutMs }).catch((error: unknown) =>
-          log.error('the graceful shutdown failed', { error }),
-        )
-        send({ kind: 'yielded' })
-      },
       drain: async ({ sinceMs, timeoutMs }) => {
         using limit = new Deadline(nodeClock, timeoutMs, 'draining')
         await owned().server.drain(sinceMs, limit.signal)
         owned().broker.announceStop()
         send({ kind: 'drained', isNeeded: owned().server.isNeeded })
       },
-      leave: ({ timeoutMs }) => leave(owned(), timeoutMs).then(() => send({ kind: 'left' })),
+      leave: async ({ timeoutMs }) => {
+        using limit = new Deadline(nodeClock, timeoutMs, 'leaving')
+        await owned().broker.leave(limit.signal)
+        send({ kind: 'left' })
+      },
     }
   }
 
-  async #seek(intent: Intent): Promise<void> {
+  async #seek(): Promise<void> {
     const { settings, log, development, isOnDemand } = this.#options
     const { dataDirectory: directory } = settings
     const { send } = this.#runner
@@ -208,7 +191,6 @@ export class HostMember implements Member {
     }
     const { lock, link, isThisProcess } = await findRole(directory, {
       log,
-      intent,
       onStatus: () => this.#onStatus(),
       signal: this.#seeking.signal,
       waitsForOwner: development !== undefined,
@@ -216,9 +198,8 @@ export class HostMember implements Member {
     this.#lock = lock
     if (link === undefined) return send({ kind: 'locked' })
     if (isOnDemand) link.unref()
-    // A new process inherits nothing from a broker that makes way for it.
-    if (!(this.#isStarting && link.status.isYielding)) this.#link = link
-    if (this.#isStarting && this.#link) {
+    this.#link = link
+    if (this.#isStarting) {
       // Threads that start their brokers on demand share one, as processes do.
       if (isThisProcess && !isOnDemand) throw usedTwice(directory)
       this.#checkSettings(link)
@@ -231,14 +212,13 @@ export class HostMember implements Member {
     })
   }
 
-  #own(lock: Disposable, isUnused: boolean): OwnBroker {
+  #own(lock: Disposable): OwnBroker {
     const { settings, log } = this.#options
     const { send, machine } = this.#runner
     const privatePort = settings.peers.isPrivate && newPrivatePort()
     const broker: OwnBroker = new OwnBroker({
       ...this.#options,
       settings: { ...settings, privatePort },
-      isUnused,
       application: this.#runner.application,
       inherited: this.#status,
       isHostClosing: () => machine.ownership.closingSinceMs !== undefined && !server.isNeeded,
@@ -246,12 +226,7 @@ export class HostMember implements Member {
       onUnfinishedExit: () => server.isNeeded || send({ kind: 'exitLeftData' }),
       onLost: this.#loss.resolve,
     })
-    const server: OwnerServer = new OwnerServer(broker, {
-      settings: this.#digest,
-      privatePort,
-      log,
-      onIntent: intent => send({ kind: 'intent', intent }),
-    })
+    const server: OwnerServer = new OwnerServer(broker, this.#digest, privatePort?.secret)
     this.#owned = { lock, broker, server }
     server.open(settings.dataDirectory, this.#options.isOnDemand).catch((error: unknown) => {
       log.warn('other processes of this host cannot use this broker', { error })
@@ -304,7 +279,7 @@ export class HostMember implements Member {
 
 async function stopOwning(
   { lock, broker, server }: Owned,
-  options?: Partial<StopOptions>,
+  options: StopOptions | undefined,
 ): Promise<LeftBehind | undefined> {
   // In reverse order: the others must find the lock free when their connections close.
   await using _server = server

@@ -25,7 +25,7 @@ export class LifecycleRunner {
 
   constructor(log: Logger, facts: Partial<Facts>, clock: Clock = nodeClock) {
     const processStartMs = clock.monotonicMs() - process.uptime() * 1_000
-    const usual = { isOnDemand: false, isDevelopment: false, isInline: false, processStartMs }
+    const usual = { isDevelopment: false, processStartMs }
     this.facts = { ...usual, ...facts }
     this.machine = new Lifecycle(this.facts)
     this.application = new ApplicationStart(backgroundClock, log)
@@ -33,12 +33,12 @@ export class LifecycleRunner {
     this.clock = clock
     this.#handlers = {
       log: ({ level, message, fields }) => log[level](message, fields),
-      timer: ({ name, atMs, isBackground }) => {
+      timer: ({ name, atMs }) => {
         this.#timers.get(name)?.cancel()
         if (atMs === undefined) return
         const inMs = Math.max(0, atMs - clock.monotonicMs())
         const fire = (): void => this.send({ kind: 'timer', name })
-        this.#timers.set(name, (isBackground ? backgroundClock : clock).setTimer(inMs, fire))
+        this.#timers.set(name, clock.setTimer(inMs, fire))
       },
     }
   }

@@ -64,8 +64,6 @@ export interface MemberOptions {
   readonly application?: { readonly problem: string | undefined } | undefined
   /** Whether a queue definition has started it. It then does not keep the process running. */
   readonly isOnDemand?: boolean | undefined
-  /** Whether it starts before any call needs it. That lasts until `host.use`. */
-  readonly isUnused?: boolean | undefined
   /** Set on the development directory. `check` reports to the broker if that was deleted. */
   readonly development?: { readonly check: () => void } | undefined
 }
@@ -77,8 +75,8 @@ export interface Member {
   readonly clusterId: string
   readonly lost: Promise<Error>
   readonly route: Route
-  /** With a disk: the settings, and whether the data directory was empty at the start. */
-  readonly host?: { readonly settings: BrokerSettings; readonly wasEmpty: boolean; use(): void }
+  /** Undefined without a disk. */
+  readonly settings?: BrokerSettings
   /** The URLs of the schema registry of the host's broker, or why there are none. */
   readonly registry: RegistryUrls | string
   /** Rejects with `signal.reason`, which the caller must abort before it calls `stop`. */

@@ -7,9 +7,9 @@ import { parentChannelName } from './threads/thread-offer.ts'
 /** These settings describe a real cluster, which the development directory must not be part of. */
 const placing = ['dataDirectory', 'data', 'join', 'voters', 'id', 'cluster', 'backup']
 
-export async function startOnDemand(isUnused: boolean): Promise<ServiceBroker> {
+export async function startOnDemand(): Promise<ServiceBroker> {
   using _alive = keepAlive()
-  const broker = await start(isUnused)
+  const broker = await start()
   const onIdle = (): void => void broker.close()
   process.once('beforeExit', onIdle)
   void broker.stopped.then(() => process.off('beforeExit', onIdle))
@@ -17,7 +17,7 @@ export async function startOnDemand(isUnused: boolean): Promise<ServiceBroker> {
 }
 
 /** The imports are dynamic, so that a job's thread does not load the broker's settings. */
-async function start(isUnused: boolean): Promise<ServiceBroker> {
+async function start(): Promise<ServiceBroker> {
   const parent = parentChannelName()
   if (parent !== undefined)
     return await (await import('./threads/parent-broker.ts')).parentBroker(parent)
@@ -29,6 +29,6 @@ async function start(isUnused: boolean): Promise<ServiceBroker> {
   const { readEnvironment } = await import('@klamm/node/settings/broker-environment')
   const { values } = readEnvironment(process.env)
   if (placing.some(name => name in values))
-    return await (await import('./start-broker.ts')).startMember({}, { isOnDemand: true, isUnused })
+    return await (await import('./start-broker.ts')).startMember({}, { isOnDemand: true })
   return await (await import('./development-broker.ts')).startInDevelopment()
 }

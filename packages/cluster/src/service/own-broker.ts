@@ -9,7 +9,6 @@ import { withOwnAddress } from '@klamm/node/join/own-address'
 import { brokerHealth, clusterHealth, type NodeState } from '@klamm/node/metrics/health'
 import { ObserveServer } from '@klamm/node/metrics/http'
 import type { BrokerSettings } from '@klamm/node/settings/broker-settings'
-import { markUsed, newUseFlag, type UseFlag } from '@klamm/node/settings/first-use'
 import { Supervisor } from '../auto-restart/supervisor.ts'
 import { localRegistryUrls } from '../clients/local-access.ts'
 import { reportTimeoutMs } from '../launch/node-state.ts'
@@ -58,7 +57,6 @@ export class OwnBroker implements BrokerView {
   readonly #supervisor: Supervisor
   /** The supervisor's name for the broker, which must not change when an id is assigned. */
   readonly #slot: number
-  readonly #useFlag: UseFlag | undefined
   /** The settings with this machine's address filled in. */
   #settings: BrokerSettings | undefined
   #status: BrokerStatus
@@ -74,13 +72,12 @@ export class OwnBroker implements BrokerView {
   #isUploadDue = false
 
   constructor(options: OwnBrokerOptions) {
-    const { settings, inherited, onLog, onLost, isUnused } = options
+    const { settings, inherited, onLog, onLost } = options
     const { brokerId, clusterId } = settings
     this.#options = options
     this.#slot = brokerId ?? inherited.ids?.brokerId ?? -1
     const ids = inherited.ids ?? (brokerId === undefined ? undefined : { brokerId, clusterId })
-    this.#status = { phase: 'opening', hasBeenReady: inherited.hasBeenReady, ids, isUnused }
-    this.#useFlag = isUnused ? newUseFlag() : undefined
+    this.#status = { phase: 'opening', hasBeenReady: inherited.hasBeenReady, ids }
     this.#supervisor = new Supervisor({
       clock: nodeClock,
       random: systemRandom(),
@@ -145,16 +142,6 @@ export class OwnBroker implements BrokerView {
     this.#host?.announceStop()
   }
 
-  use(): void {
-    if (!this.#status.isUnused || this.#status.isYielding) return
-    markUsed(this.#useFlag)
-    this.#update({ isUnused: false })
-  }
-
-  announceYield(isAbandoned: boolean): void {
-    this.#update({ phase: 'stopping', isYielding: true, isAbandoned })
-  }
-
   announceStop(): void {
     this.#update({ phase: 'stopping' })
   }
@@ -216,7 +203,6 @@ export class OwnBroker implements BrokerView {
     // that the volume was lost, not that the cluster is new.
     const settings = {
       ...this.#settings,
-      useFlag: this.#useFlag,
       ...(this.#status.hasBeenReady && { mayBootstrap: false }),
     }
     // Imported here, because a process that only uses the host's broker does not need it.

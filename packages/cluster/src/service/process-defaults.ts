@@ -6,7 +6,6 @@ import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
 import type { ServiceBroker } from './service-broker.ts'
 import type { ServiceClientOptions } from './service-client.ts'
-import type { Declared } from './service-settings.ts'
 import { type OfferedCluster, offerToThreads } from './threads/thread-offer.ts'
 
 interface OpenTestCluster {
@@ -18,10 +17,9 @@ interface OpenTestCluster {
 }
 
 /** The options that `defaultBroker` has got. */
-interface ProcessOptions extends Declared {
+interface ProcessOptions {
+  readonly handleSignals?: boolean | undefined
   readonly logger?: ApplicationLogger | undefined
-  /** The `defaults` of a definition. They count only for the development directory. */
-  readonly ofDefinition?: Declared['defaults']
 }
 
 interface ProcessDefaults {
@@ -34,8 +32,6 @@ interface ProcessDefaults {
   onDemand?: Promise<ServiceBroker> | undefined
   /** Why none may be started on demand: a late job must not go to another data directory. */
   obstacle?: string | undefined
-  /** A broker that has joined at the start, until its first use. It is not one of `brokers`. */
-  unused?: Promise<ServiceBroker> | undefined
   /** Whether the process has ever started a broker or a test cluster. */
   hasStarted?: boolean
   /** Set while `onDemand` runs on the development directory. */
@@ -90,7 +86,7 @@ export function declareForProcess(options: ProcessOptions): boolean {
 
 /** Once all brokers and clusters have closed, only the options stay on the global object. */
 function publish(defaults: ProcessDefaults): void {
-  const hasCluster = defaults.testClusters.size + defaults.brokers.size > 0 || !!defaults.unused
+  const hasCluster = defaults.testClusters.size + defaults.brokers.size > 0
   if (hasCluster) {
     defaults.hasStarted = true
     // No broker runs on Deno, whose channels differ.
@@ -107,35 +103,9 @@ function publish(defaults: ProcessDefaults): void {
 export async function clusterForThreads(): Promise<OfferedCluster> {
   const tested = newestTestCluster()
   if (tested !== undefined) return { client: tested(), id: -1, clusterId: tested.clusterId }
-  const { brokers, unused } = processDefaults()
-  const broker = await ([...brokers][0] ?? unused)
+  const broker = await [...processDefaults().brokers][0]
   if (broker === undefined) throw new ConfigError('the broker of its process was closed')
-  broker.host?.use()
   return { client: broker.definitionsClient(), id: broker.id, clusterId: broker.clusterId }
-}
-
-/** Keeps a broker for `takeUnusedBroker`, until it has stopped. Rejects if its start fails. */
-export async function keepUnusedBroker(starting: Promise<ServiceBroker>): Promise<void> {
-  const defaults = processDefaults()
-  defaults.unused = starting
-  publish(defaults)
-  try {
-    await (await starting).stopped
-  } finally {
-    defaults.unused = undefined
-    publish(defaults)
-  }
-}
-
-/** The caller must offer this broker. */
-export function takeUnusedBroker(): Promise<ServiceBroker> | undefined {
-  const defaults = processDefaults()
-  const { unused } = defaults
-  defaults.unused = undefined
-  return unused?.then(broker => {
-    broker.host?.use()
-    return broker
-  })
 }
 
 /** Offers a broker to queue definitions, until it has stopped. */

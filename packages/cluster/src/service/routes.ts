@@ -43,7 +43,6 @@ export function hostRoute(
     const { listen, advertised } = addresses()
     const own = { ...ids, fence, listen, advertised, certificateName: peers.tls?.name }
     networks ??= {
-      // Not as a guest, which brokers of release 0.2.0 do not accept.
       known: new PeerHosts({ ...own, contacts: voters, sockets, clock: nodeClock, log }),
       search: clusterNetwork({ ...ids, fence, join, sockets }),
     }

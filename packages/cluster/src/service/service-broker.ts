@@ -8,8 +8,7 @@ import { nodeClock } from '@klamm/base/node'
 import type { ClientOwner, Kafka } from '@klamm/client'
 import { OpenClients } from '../clients/open-clients.ts'
 import { checkPositive } from '../faults/checks.ts'
-import type { CloseLimits, Replacement } from './core/events.ts'
-import { replacementMs } from './core/ownership.ts'
+import type { CloseLimits } from './core/events.ts'
 import { keepAlive, onDemandEnv } from './keep-alive.ts'
 import type { Handlers, LifecycleRunner } from './lifecycle-runner.ts'
 import { type Member, type ServiceHealth, unknownHealth, withProblem } from './member.ts'
@@ -23,7 +22,6 @@ import {
   serviceClient,
   withConsumerHook,
 } from './service-client.ts'
-import { type ServiceSettings, serviceSettings } from './service-settings.ts'
 
 /** Options of `ServiceBroker.ready`. */
 export interface ReadyOptions {
@@ -50,17 +48,20 @@ export interface ServiceCloseOptions {
 /** How many clients with different options `client` remembers. */
 const maxRememberedClients = 32
 
-/** The result changes when `defaultBroker` gets options. */
-type SettingsFor = () => ServiceSettings
+interface BrokerPolicy {
+  /** Whether a definition has started it. It then does not keep the process running. */
+  readonly isOnDemand: boolean
+  /** The result changes when `defaultBroker` gets options. */
+  handlesSignals(): boolean
+}
 
 /** An instance of a service as one member of a cluster, with or without a broker of its own. */
 export class ServiceBroker implements AsyncDisposable {
   readonly #member: Member
   readonly #log: Logger
-  readonly #isOnDemand: boolean
   readonly #runner: LifecycleRunner
   readonly #process: ProcessDriver
-  readonly #settingsFor: SettingsFor
+  readonly #policy: BrokerPolicy
   /** Resolves with the error of the stop, if it had one. */
   readonly #stopped = Promise.withResolvers<Error | undefined>()
   readonly #remembered: { readonly options: ServiceClientOptions; readonly owner: ClientOwner }[] =
@@ -81,23 +82,22 @@ export class ServiceBroker implements AsyncDisposable {
     hasBeenReady: () => this.#hasBeenReady && this.#runner.application.problem === undefined,
   })
 
-  private constructor(member: Member, runner: LifecycleRunner, settingsFor: SettingsFor) {
-    this.#isOnDemand = runner.facts.isOnDemand
+  private constructor(member: Member, runner: LifecycleRunner, policy: BrokerPolicy) {
     this.#member = member
     this.#log = runner.log
     this.#runner = runner
-    this.#settingsFor = settingsFor
+    this.#policy = policy
     runner.handle(this.#handlers())
-    this.#process = new ProcessDriver(process, runner, this.#clients, this.#settings)
+    this.#process = new ProcessDriver(process, runner, this.#clients, this.#handlesSignals)
   }
 
   /** @private Applications call `startBroker` instead of this method. */
   static async start(
     starting: Promise<Member>,
     runner: LifecycleRunner,
-    settingsFor: SettingsFor = () => serviceSettings({}, {}),
+    policy: BrokerPolicy,
   ): Promise<ServiceBroker> {
-    return new ServiceBroker(await starting, runner, settingsFor)
+    return new ServiceBroker(await starting, runner, policy)
   }
 
   /**
@@ -159,23 +159,12 @@ export class ServiceBroker implements AsyncDisposable {
 
   /** @private Applies the options that `defaultBroker` has got since the start. */
   reconfigure(): void {
-    this.#process.configure(this.#settings)
+    this.#process.configure(this.#handlesSignals)
   }
 
   /** @private */
   onDirectoryLost(directory: string): void {
     this.#runner.send({ kind: 'directoryLost', directory, isWorking: this.#clients.hasConsumers })
-  }
-
-  /** @private */
-  get host(): Member['host'] {
-    return this.#member.host
-  }
-
-  /** @private Like `close`, in a process that goes on with another broker. */
-  async closeToReplace(replacement: Replacement): Promise<void> {
-    this.#log.info('restarting the broker with the options of startBroker')
-    await this.#close({ timeoutMs: replacementMs, leave: replacement === 'leave', replacement })
   }
 
   /** Resolves with the last error if the broker has crashed and cannot be restarted. */
@@ -193,7 +182,7 @@ export class ServiceBroker implements AsyncDisposable {
    */
   client(options: ServiceClientOptions = {}): Kafka {
     // An application may have called `defaultBroker` before its test has started the cluster.
-    const tested = this.#isOnDemand ? newestTestCluster() : undefined
+    const tested = this.#policy.isOnDemand ? newestTestCluster() : undefined
     return tested?.(options) ?? this.#newClient(options)
   }
 
@@ -206,7 +195,7 @@ export class ServiceBroker implements AsyncDisposable {
       localBrokerId: () => this.id,
       brokerOwnerId: () => (this.#ownsBroker ? this.#ownerId : undefined),
       startProblem,
-      ...(this.#isOnDemand && onDemandEnv),
+      ...(this.#policy.isOnDemand && onDemandEnv),
       ...options.env,
     }
     return serviceClient(this.#member.route, { ...options, env, logger }, owner)
@@ -283,8 +272,7 @@ export class ServiceBroker implements AsyncDisposable {
    * from inside a consumer's handler.
    *
    * If the cluster goes on, and the broker must stop with the last complete copy of a partition, it
-   * logs an error and sets `process.exitCode` to 1, or with `defaults` to 75. Keep its data
-   * directory then.
+   * logs an error and sets `process.exitCode` to 75. Keep its data directory then.
    */
   async close(options: ServiceCloseOptions = {}): Promise<void> {
     const { timeoutMs, leave = false } = options
@@ -298,8 +286,8 @@ export class ServiceBroker implements AsyncDisposable {
    * Shuts the process down on SIGTERM or SIGINT: the instance stops being ready, the requests of
    * `server` and the running jobs finish, `resources` runs, the broker hands over, and the process
    * exits. The exit code is 1 if a step failed or `timeoutMs` has passed, and as for `close` if
-   * data was left behind. Without `defaults`, a second signal exits after a short hand-over, with
-   * 130 or 143. A later call, as after a hot reload, replaces the options.
+   * data was left behind. A second signal changes nothing. A later call, as after a hot reload,
+   * replaces the options.
    */
   closeOnSignal(options: CloseOnSignalOptions = {}): void {
     // The signal may have arrived while the application was starting.
@@ -321,12 +309,12 @@ export class ServiceBroker implements AsyncDisposable {
   /** A single instance with `restoreIfEmpty` loses its broker to a successor while it runs. */
   get #ownsBroker(): boolean {
     const { role } = this.#runner.machine.ownership
-    const { backup, join = [] } = this.#member.host?.settings ?? {}
+    const { backup, join = [] } = this.#member.settings ?? {}
     return role === 'owning' && !(backup?.restoreIfEmpty && join.length === 0)
   }
 
-  get #settings(): ServiceSettings {
-    return { ...this.#settingsFor(), ...(!isMainThread && { handlesSignals: false }) }
+  get #handlesSignals(): boolean {
+    return isMainThread && this.#policy.handlesSignals()
   }
 
   async #close(limits: CloseLimits): Promise<void> {
@@ -395,7 +383,7 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   #keepAlive(): Disposable | undefined {
-    return this.#isOnDemand ? keepAlive() : undefined
+    return this.#policy.isOnDemand ? keepAlive() : undefined
   }
 
   #closedError(action: string): ConfigError {

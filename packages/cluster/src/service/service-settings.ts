@@ -1,41 +1,12 @@
-// What a service has declared about starting and stopping, in options and in its environment.
+// Checks of the options and variables that `startBroker` and the default broker share.
 
-import {
-  type DefaultSettings,
-  type Defaults,
-  defaultSettings,
-  defaultsReleases,
-} from '@klamm/base/defaults'
 import { ConfigError } from '@klamm/base/env'
 import type { Variables } from '@klamm/node/settings/broker-environment'
 
-export interface Declared {
-  readonly defaults?: Defaults | undefined
-  readonly handleSignals?: boolean | undefined
-}
-
-export interface ServiceSettings extends DefaultSettings {
-  /** Whether a signal shuts the process down without a call of `closeOnSignal`. */
-  readonly handlesSignals: boolean
-}
-
 /** Throws ConfigError. */
-export function serviceSettings(
-  { defaults, handleSignals }: Declared,
-  env: Variables,
-  isOnDemand = false,
-): ServiceSettings {
-  const given: unknown = defaults ?? (env.KLAMM_BROKER_DEFAULTS || undefined)
-  const release = defaultsReleases.find(each => each === given)
-  if (release !== given) {
-    const name = defaults === undefined ? 'KLAMM_BROKER_DEFAULTS' : 'defaults'
-    const known = defaultsReleases.map(each => `'${each}'`).join(' or ')
-    throw new ConfigError(`${name} must be the string ${known}, got ${JSON.stringify(given)}`)
-  }
-  if (handleSignals !== undefined && typeof handleSignals !== 'boolean')
-    throw new ConfigError(`handleSignals must be a boolean, got ${typeof handleSignals}`)
-  const settings = defaultSettings(release)
-  return { ...settings, handlesSignals: handleSignals ?? (isOnDemand || settings.handleSignals) }
+export function checkHandleSignals(given: unknown): void {
+  if (given !== undefined && typeof given !== 'boolean')
+    throw new ConfigError(`handleSignals must be a boolean, got ${typeof given}`)
 }
 
 /** Usually the result of `$VOLUME` in a template, where that is not set. */

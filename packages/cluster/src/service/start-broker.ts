@@ -2,7 +2,6 @@
 
 import { resolve } from 'node:path'
 import { inspect } from 'node:util'
-import type { Defaults } from '@klamm/base/defaults'
 import { ConfigError, type Logger } from '@klamm/base/env'
 import { type ApplicationLogger, checkRuntime, createLogger, type LogLevel } from '@klamm/base/node'
 import type { OptionalTuning } from '@klamm/broker/config'
@@ -24,17 +23,16 @@ import type { BrokerMode } from './host-launch.ts'
 import { LifecycleRunner } from './lifecycle-runner.ts'
 import type { MemberOptions } from './member.ts'
 import { offerBroker, processDefaults } from './process-defaults.ts'
-import { replaceUnusedBroker } from './replace-unused.ts'
 import { isInNext, reusedBroker } from './reused-brokers.ts'
 import { ServiceBroker } from './service-broker.ts'
-import { emptyDirectoryProblem, type ServiceSettings, serviceSettings } from './service-settings.ts'
+import { checkHandleSignals, emptyDirectoryProblem } from './service-settings.ts'
 
 /** Each option may be undefined; its environment variable or its default then applies. */
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
 /**
  * The options are the keys of a broker's config file (docs/reference/broker-file.md), plus `mode`,
- * `defaults`, `handleSignals`, `logger`, `reuse`, `beforeTakeOver` and `env`. Each key may also
+ * `handleSignals`, `logger`, `reuse`, `beforeTakeOver` and `env`. Each key may also
  * come from an environment variable. With only `dataDirectory`, the instance is a cluster of its
  * own. Instances find each other through `join`, or through `id`, `cluster` and `voters`.
  * @interface
@@ -131,12 +129,9 @@ export type BrokerOptions = Optional<{
   config: Readonly<Record<string, string | number | boolean>>
   /** `worker` (default): the broker runs in a worker thread. `inline`: on this event loop. */
   mode: BrokerMode
-  /** Opts in to the better defaults of a release. Default: `KLAMM_BROKER_DEFAULTS`. */
-  defaults: Defaults
-  /**
-   * Whether SIGTERM and SIGINT shut the process down even without `closeOnSignal`. Default: true
-   * with `defaults`, otherwise false.
-   */
+  /** @internal Has no effect. */
+  defaults: string
+  /** Whether SIGTERM and SIGINT shut the process down without `closeOnSignal`. Default: true. */
   handleSignals: boolean
   /** A logger such as pino, winston or `console`. Default: lines of JSON on standard error. */
   logger: ApplicationLogger
@@ -184,13 +179,14 @@ const routineOfCluster = /"message":"(?:registered|(?:no longer the )?active con
 /** Unlike `startBroker`, this does not offer the broker to queue definitions. */
 export async function startMember(
   given: Omit<BrokerOptions, 'reuse'>,
-  { isOnDemand = false, isUnused, development }: Omit<MemberOptions, 'log'>,
+  { isOnDemand = false, development }: Omit<MemberOptions, 'log'>,
 ): Promise<ServiceBroker> {
   const { mode = 'worker', logger, env = process.env, beforeTakeOver: hook, ...rest } = given
-  const { defaults: _, handleSignals: _handles, ...options } = rest
+  const { defaults: _, handleSignals, ...options } = rest
   checkOptions(given)
-  const declared = (): ServiceSettings => settingsOf(given, isOnDemand)
-  const { refusesDoubtfulDirectory } = declared()
+  // The options of `startBroker` precede those of `defaultBroker`.
+  const handlesSignals = () => handleSignals ?? processDefaults().declared?.handleSignals ?? true
+  const policy = { isOnDemand, handlesSignals }
   const byDefault = development ? writeDevelopmentLog : writeDefaultLog
   const onLog = logger === undefined ? byDefault : logWriter(logger)
   const quietLevels: unknown[] = ['error', 'silent']
@@ -213,17 +209,16 @@ export async function startMember(
   }
   const diskless = disklessSettings(sources)
   if (diskless !== undefined) {
-    const problem = refusesDoubtfulDirectory && emptyDirectoryProblem(env)
+    const problem = emptyDirectoryProblem(env)
     if (problem) throw new ConfigError(`${problem} for an instance without a disk`)
     if (diskless.peers.secrets !== undefined) checkRuntime('secret')
     const log = createLogger({ ...logging, level: diskless.logLevel })
     warnOfJoin(environment.marks, false, log)
-    if (!isOnDemand) await replaceUnusedBroker(undefined)
     const { DisklessMember } = await import('./diskless-member.ts')
-    const runner = new LifecycleRunner(log, { isOnDemand })
+    const runner = new LifecycleRunner(log, {})
     const { application } = runner
     const starting = DisklessMember.start(diskless, { log, isOnDemand, application })
-    return await ServiceBroker.start(starting, runner, declared)
+    return await ServiceBroker.start(starting, runner, policy)
   }
   const checked = brokerSettings(sources)
   checkRuntime('broker')
@@ -243,27 +238,23 @@ export async function startMember(
   }
   let asked: Promise<string | undefined> | undefined
   const beforeTakeOver = hook && (() => (asked ??= problemOf(hook)))
-  if (!isOnDemand) await replaceUnusedBroker(settings)
   const { HostMember } = await import('./host-member.ts')
-  const facts = { isOnDemand, isDevelopment: !!development, isInline: mode === 'inline' }
-  const runner = new LifecycleRunner(log, facts)
-  const host = { mode, settings, log, beforeTakeOver, isOnDemand, isUnused, development }
+  const runner = new LifecycleRunner(log, { isDevelopment: !!development })
+  const host = { mode, settings, log, beforeTakeOver, isOnDemand, development }
   const starting = HostMember.start({ ...host, onLog: withoutRoutine(onLog, settings) }, runner)
-  return await ServiceBroker.start(starting, runner, declared)
+  return await ServiceBroker.start(starting, runner, policy)
 }
 
-function checkOptions({ mode = 'worker', beforeTakeOver: hook }: BrokerOptions): void {
+function checkOptions({
+  mode = 'worker',
+  beforeTakeOver: hook,
+  handleSignals,
+}: BrokerOptions): void {
+  checkHandleSignals(handleSignals)
   if (hook !== undefined && typeof hook !== 'function')
     throw new ConfigError(`beforeTakeOver must be a function, got ${typeof hook}`)
   if (mode !== 'worker' && mode !== 'inline')
     throw new ConfigError(`mode must be 'worker' or 'inline', got '${mode}'`)
-}
-
-/** The options of `startBroker` precede those of `defaultBroker`. */
-function settingsOf(given: BrokerOptions, isOnDemand: boolean): ServiceSettings {
-  const { declared } = processDefaults()
-  const { defaults = declared?.defaults, handleSignals = declared?.handleSignals } = given
-  return serviceSettings({ defaults, handleSignals }, given.env ?? process.env, isOnDemand)
 }
 
 /** Resolves with the message of the error, if `hook` fails. */

@@ -6,7 +6,7 @@ import { dirname } from 'node:path'
 import { isMainThread } from 'node:worker_threads'
 import { isSupported, lazyFactory } from '@klamm/client/internal/bullmq'
 import { defaultClient } from '@klamm/cluster/internal/service/default-client'
-import { joinAtStart } from '@klamm/cluster/internal/service/join-at-start'
+import { warnUnlessJoined } from '@klamm/cluster/internal/service/join-warning'
 import {
   declareForProcess,
   processDefaults,
@@ -45,7 +45,7 @@ for (const { directory, version } of copies) {
 if (copies.length > 0) {
   // A BullMQ application closes its own workers, which can take as long as their jobs do.
   declareForProcess({ handleSignals: processDefaults().declared?.handleSignals ?? false })
-  if (!isSandbox) joinAtStart()
+  if (!isSandbox) warnUnlessJoined()
 } else if (`${process.execArgv} ${process.env.NODE_OPTIONS}`.includes('bullmq/register')) {
   // A program that merely imports all of Klamm's entry points must stay silent.
   warn('no node_modules has BullMQ. A bundled copy keeps using Redis, unless it gets klammBackend')

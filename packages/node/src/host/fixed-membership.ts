@@ -18,7 +18,6 @@ import type { BootstrapState } from '../peers/handshake.ts'
 import { OriginalWatch } from '../peers/original-watch.ts'
 import type { PeerHosts } from '../peers/peer-hosts.ts'
 import type { FixedSettings } from '../settings/broker-settings.ts'
-import { isUnusedYet, unusedReason } from '../settings/first-use.ts'
 
 export interface FixedMembershipOptions {
   readonly settings: FixedSettings
@@ -57,12 +56,8 @@ export class FixedMembership implements AsyncDisposable {
     return this.peers.warning
   }
 
-  readonly #awaitsUse = (): boolean =>
-    isUnusedYet(this.#options.settings.useFlag) && !this.peers.hasHadGuestClient
-
   /** Why the broker is not open yet. */
   get waitingFor(): string {
-    if (this.#awaitsUse()) return `the data directory is empty: ${unusedReason}`
     return this.#options.settings.mayBootstrap !== false
       ? 'the data directory is empty: waiting for all voters of a new cluster, or one voter of the existing cluster'
       : 'the data directory is empty and bootstrap is false: waiting for a voter that has data'
@@ -99,7 +94,7 @@ export class FixedMembership implements AsyncDisposable {
     // The broker is not running yet, so connections are closed after the handshake.
     const listener = await this.peers.listen({ kind: 'peer', brokerId }, stream => stream.end())
     const opened = this.#bootstrap(own, listener, signal).then(() => this.#open())
-    if (voters.size === 1 && !this.#awaitsUse()) await opened
+    if (voters.size === 1) await opened
     return { opened }
   }
 
@@ -124,8 +119,7 @@ export class FixedMembership implements AsyncDisposable {
     }
     const isRecovered = () => fence.lineage !== ''
     const options = { others, mayBootstrap, network, persistWaiting, clock: nodeClock, log, signal }
-    const awaitsUse = this.#awaitsUse
-    const end = await bootstrapWithVoters(own, { ...options, isRecovered, awaitsUse }).finally(() =>
+    const end = await bootstrapWithVoters(own, { ...options, isRecovered }).finally(() =>
       listener.close(),
     )
     if (end === 'join') {

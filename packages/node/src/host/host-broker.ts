@@ -35,7 +35,7 @@ import type { NodeState } from '../metrics/health.ts'
 import { nodeReport } from '../metrics/node-report.ts'
 import { Fence } from '../peers/fence.ts'
 import { type PeerNetworkOptions, peerNetwork, peerSockets } from '../peers/peer-network.ts'
-import { openPortWarning, type PrivatePort, privateListener } from '../peers/private-port.ts'
+import { privateListener } from '../peers/private-port.ts'
 import { listenError } from '../run/listen-error.ts'
 import type { MemoryPlacement } from '../run/memory-budget.ts'
 import type { NodeOptions } from '../run/node-options.ts'
@@ -102,7 +102,6 @@ export class HostBroker {
   #recovery: RecoveryRestart | undefined
   /** The latest restart for a recovery. Never rejects. */
   #restarted: Promise<void> | undefined
-  #privatePort: PrivatePort | undefined
   #error: Error | undefined
   #waitingLog: Timer | undefined
   #stopping: Promise<LeftBehind | undefined> | undefined
@@ -120,7 +119,6 @@ export class HostBroker {
     checkWritable(settings.dataDirectory)
     if (settings.peers.isPrivate) keepPrivate(settings.dataDirectory, options.log)
     const self = new HostBroker(options.log)
-    self.#privatePort = settings.privatePort
     try {
       if (settings.backup?.restoreIfEmpty)
         await self.#startRestored(settings, settings.backup, options)
@@ -192,11 +190,9 @@ export class HostBroker {
     const warning = this.#warning()
     const lease = this.#broker?.isServing ? this.#restoring?.lease : undefined
     const refusal = (this.#leased?.instance ?? lease)?.reason
-    const minorWarning = openPortWarning(this.#privatePort)
     return {
       brokerId,
       report,
-      minorWarning,
       trouble: this.#waitingFor(),
       refusal,
       ...(warning && { warning }),
@@ -483,7 +479,6 @@ async function membershipOf(
     expect: settings.mayBootstrap === false && !restoring ? undefined : settings.expect,
     ...restoring,
     adviceOnLoss: settings.backup && !restoring ? adviceOnLoss : undefined,
-    useFlag: settings.useFlag,
     listen: settings.peers.listen,
     advertised: settings.peers.advertised,
     sockets,

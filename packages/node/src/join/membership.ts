@@ -18,7 +18,6 @@ import { checkNotFenced, failWhenFenced } from '../peers/fence-watch.ts'
 import type { TcpAddress } from '../peers/guest.ts'
 import { OriginalWatch } from '../peers/original-watch.ts'
 import { PeerHosts } from '../peers/peer-hosts.ts'
-import type { UseFlag } from '../settings/first-use.ts'
 import { currentAddresses } from './addresses.ts'
 import { type Admission, founderId, type Identity, Newcomer } from './newcomer.ts'
 import { PeerDiscovery } from './peer-discovery.ts'
@@ -42,8 +41,6 @@ export interface MembershipOptions extends SurveyEnv {
   readonly join: readonly TcpAddress[]
   /** Undefined if this instance must not found a cluster. */
   readonly expect: number | undefined
-  /** Set for a broker that has started before its first use. */
-  readonly useFlag?: UseFlag | undefined
   readonly listen: TcpAddress
   readonly advertised: TcpAddress
   /** Closed by the broker, or by this class if no broker opens. */

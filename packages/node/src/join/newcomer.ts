@@ -13,7 +13,6 @@ import {
   type TcpAddress,
 } from '../peers/guest.ts'
 import { readGreeting } from '../peers/handshake.ts'
-import { isUnusedYet, markUsed, type UseFlag, unusedReason } from '../settings/first-use.ts'
 import { nextStep, rankOf, surveysNeeded } from './core/formation.ts'
 import { ask, type Seen, type SurveyEnv, survey, type Target } from './survey.ts'
 
@@ -33,8 +32,6 @@ export interface NewcomerOptions extends SurveyEnv {
   readonly join: readonly TcpAddress[]
   /** Undefined if this instance must not found a cluster. */
   readonly expect: number | undefined
-  /** Set for a broker that has started before its first use. */
-  readonly useFlag?: UseFlag | undefined
   readonly advertised: TcpAddress
   readonly random: Random
   /** Set with `backup.restoreIfEmpty`. */
@@ -81,14 +78,7 @@ export class Newcomer {
 
   /** An instance that has seen a cluster does not found another, whatever becomes of the first. */
   get #expect(): number | undefined {
-    return this.#met !== undefined || this.#awaitsUse ? undefined : this.#options.expect
-  }
-
-  get #awaitsUse(): boolean {
-    const { expect, join, useFlag } = this.#options
-    return (
-      this.#met === undefined && expect !== undefined && join.length > 0 && isUnusedYet(useFlag)
-    )
+    return this.#met !== undefined ? undefined : this.#options.expect
   }
 
   /** Answers the other instances. Keep listening until the result of `enter` is stored. */
@@ -120,7 +110,6 @@ export class Newcomer {
       : step.reason
     if (this.seesMember && this.#options.restore)
       this.reason += '. The backup is restored only when no instance of that cluster runs'
-    if (this.#awaitsUse) this.reason = unusedReason
     return undefined
   }
 
@@ -205,7 +194,6 @@ export class Newcomer {
       const read = (value: unknown) => readGuestRequest(value) ?? readGreeting(value)
       const call = await receiveFirstFrame(stream, read, this.#options.clock)
       this.#remember('wants' in call ? call.from : call.address)
-      if ('wants' in call && call.wants === 'client') markUsed(this.#options.useFlag)
       if ('wants' in call) stream.write([guestFrame(this.#own)])
       stream.end()
     } catch {

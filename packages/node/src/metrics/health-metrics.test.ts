@@ -84,7 +84,7 @@ const autopilot = { brokers: [], awaitedBrokers: 3, decisions: [], blocked, notR
 const states: NodeState[] = [
   stateOf(reportWith({})),
   { ...stateOf(reportWith({})), applicationProblem: 'it is still starting' },
-  { ...stateOf(troubled), warning: 'a stranger', minorWarning: 'an open port' },
+  { ...stateOf(troubled), warning: 'a stranger' },
   stateOf(reportWith({ autopilot, disk: { ...disk, totalBytes: 100 } })),
   { brokerId: 1, report: undefined, trouble: 'it crashed' },
   { brokerId: 1, report: undefined, refusal: 'it has no lease' },

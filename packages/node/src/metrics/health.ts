@@ -22,8 +22,6 @@ export interface NodeState {
   readonly trouble?: string | undefined
   /** That this broker has met a second cluster, or a copy of a disk. */
   readonly warning?: string | undefined
-  /** That its private port is open to other users. The cluster stays healthy. */
-  readonly minorWarning?: string | undefined
   /** Why a single instance refuses clients although its broker runs. */
   readonly refusal?: string | undefined
   /** Whether the broker's readiness is also that of the application which embeds it. */
@@ -157,13 +155,7 @@ export function clusterVerdict(states: readonly NodeState[]): Verdict {
     .flatMap(each => each.notices ?? [])
     .filter(({ message }) => !warnings.some(each => message.endsWith(each.message)))
   const { status, reasons } = healthOf({ ...facts, notices, noController: latest.noController })
-  const minor = [
-    warningFindings({ ...latest, notices }),
-    ...reports.map(storeWarnings),
-    states.flatMap(({ minorWarning: message }): Finding | [] =>
-      message ? { code: 'open_port', message } : [],
-    ),
-  ].flat()
+  const minor = [warningFindings({ ...latest, notices }), ...reports.map(storeWarnings)].flat()
   return {
     status: status === 'healthy' && warnings.length > 0 ? 'degraded' : status,
     reasons: [...reasons, ...warnings],

@@ -55,8 +55,6 @@ export interface BootstrapOptions {
    * existing one. Default: true.
    */
   readonly mayBootstrap?: boolean
-  /** While true, this voter takes part in a new cluster only if another voter has begun one. */
-  readonly awaitsUse?: () => boolean
   /**
    * The connections to the other voters. The network must already be listening, because the other
    * voters connect to this voter to ask for its `BootstrapState`.
@@ -89,8 +87,7 @@ export async function bootstrapWithVoters(
   const step = (): Step => {
     if (own === 'empty' && meeting.isRecovered?.()) return 'join'
     const next = nextStep(own, [...seen.values()])
-    const awaitsUse = meeting.awaitsUse?.() && ![...seen.values()].includes('waiting')
-    return next === 'note' && (meeting.mayBootstrap === false || awaitsUse) ? 'ask' : next
+    return next === 'note' && meeting.mayBootstrap === false ? 'ask' : next
   }
   network.onIncomingPeer = ({ brokerId, standing }) => {
     if (seen.has(brokerId)) seen.set(brokerId, standing)

@@ -13,13 +13,6 @@ const timeoutMs = 5_000
 
 const usesTls = 'the remote broker uses peers.secret or peers.tls, but this broker uses neither'
 
-const unread = new WeakMap<ByteStream, object>()
-
-/** Makes the next `receiveFirstFrame` of the stream read `value`, which an earlier one has read. */
-export function unreadFirstFrame(stream: ByteStream, value: object): void {
-  unread.set(stream, value)
-}
-
 export function jsonFrame(value: object): Uint8Array {
   const text = JSON.stringify(value)
   const frame = Buffer.allocUnsafe(4 + Buffer.byteLength(text))
@@ -62,9 +55,6 @@ export function receiveFirstFrame<T>(
     onClose: cause =>
       reject(new NetworkError('closed', `${from} closed the connection`, { cause })),
   })
-  const earlier = unread.get(stream)
-  unread.delete(stream)
-  if (earlier !== undefined) onData(jsonFrame(earlier))
   return promise.finally(() => {
     timer.cancel()
     signal?.removeEventListener('abort', onAbort)

@@ -82,8 +82,6 @@ export class PeerHosts implements Network {
    */
   #expectedUntilMs: number | undefined = Number.NEGATIVE_INFINITY
   standing: BootstrapState = 'started'
-  /** Whether an instance without a disk has tried to connect a client. */
-  hasHadGuestClient = false
   /** Called for every accepted incoming connection. */
   onIncomingPeer: ((greeting: Greeting) => void) | undefined
   /** Called for every connection with another broker that both sides have accepted. */
@@ -273,7 +271,6 @@ export class PeerHosts implements Network {
     if (first !== undefined && !errors.includes(undefined)) return this.#reject(stream, first)
     if (from !== undefined) this.list(from)
     const isClient = wants === 'client'
-    this.hasHadGuestClient ||= isClient
     if (isClient && this.#onClient === undefined) return stream.end()
     const reply = memberReply(this.#options, this.#quorum, id => this.#addresses.findListed(id))
     // Without an id, the guest asks again.

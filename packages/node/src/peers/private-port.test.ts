@@ -2,7 +2,7 @@ import { type ByteStream, silentLogger } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { jsonFrame, receiveFirstFrame } from './first-frame.ts'
-import { newPrivatePort, openPortWarning, privateCaller, privateListener } from './private-port.ts'
+import { newPrivatePort, privateCaller, privateListener } from './private-port.ts'
 import { privateFormat } from './private-refusal.ts'
 
 const sockets = new SocketNetwork()
@@ -28,19 +28,6 @@ test('a caller accepts only the broker with its secret, at the address that it c
   const stream = await caller().connect(own)
   stream.destroy()
   expect(onStream).toHaveBeenCalledOnce()
-})
-
-test('connections without the secret end with the last older user, like the warning', async () => {
-  const { port, onStream, connect } = await listening()
-  onStream.mockImplementation(stream => void stream.write([jsonFrame({ isIn: true })]))
-  port.olderUsers[0] = 1
-  const stream = await connect()
-  stream.write([jsonFrame({ klamm: 'guest-1' })])
-  expect(await receiveFirstFrame(stream, Object, nodeClock)).toEqual({ isIn: true })
-  expect(openPortWarning(port)).toContain('open to all users')
-  port.olderUsers[0] = 0
-  await new Promise(onClose => stream.handle({ onData() {}, onClose }))
-  expect(openPortWarning(port)).toBeUndefined()
 })
 
 test.each([

@@ -3,7 +3,6 @@
 
 import { Buffer } from 'node:buffer'
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { backgroundClock } from '@klamm/base/clock'
 import {
   type Address,
   addressText,
@@ -15,7 +14,7 @@ import {
 } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { PrivatePort } from '../settings/broker-settings.ts'
-import { jsonFrame, receiveFirstFrame, unreadFirstFrame } from './first-frame.ts'
+import { jsonFrame, receiveFirstFrame } from './first-frame.ts'
 import { privateFormat, privateReason } from './private-refusal.ts'
 
 export type { PrivatePort }
@@ -26,54 +25,21 @@ type Frame = Partial<Record<'klamm' | 'nonce' | 'proof', unknown>>
 /** Minimum interval between log lines about rejected connections, in ms. */
 const rejectionLogIntervalMs = 10_000
 
-/** How often `olderUsers` is read while there are connections without the secret, in ms. */
-const olderUsersPollMs = 250
-
 export function newPrivatePort(): PrivatePort {
-  return { secret: randomText(), olderUsers: new Int32Array(new SharedArrayBuffer(4)) }
-}
-
-/** For health. */
-export function openPortWarning(port: PrivatePort | undefined): string | undefined {
-  if (port === undefined || Atomics.load(port.olderUsers, 0) === 0) return undefined
-  return (
-    'the peer port is open to all users of the host, because a release before 0.6.0 has used it: ' +
-    "upgrade that process or command, and then restart the broker's process"
-  )
-}
-
-/** The result takes connections without the secret, which end when the last older user has. */
-function closingWith(olderUsers: Int32Array): (stream: ByteStream) => void {
-  // Weak, because only a stream's handler learns of its close.
-  let streams: WeakRef<ByteStream>[] = []
-  const check = (): void => {
-    if (Atomics.load(olderUsers, 0) === 0)
-      for (const stream of streams.splice(0)) stream.deref()?.destroy()
-    streams = streams.filter(stream => stream.deref() !== undefined)
-    if (streams.length > 0) backgroundClock.setTimer(olderUsersPollMs, check)
-  }
-  return stream => {
-    if (streams.push(new WeakRef(stream)) === 1) check()
-  }
+  return { secret: randomText() }
 }
 
 /** The broker's side. `own` is the address that it listens on. */
 export function privateListener(
   sockets: Network,
   own: Address,
-  { secret, olderUsers }: PrivatePort,
+  { secret }: PrivatePort,
   log: Logger,
 ): Network {
   const refusals = new LogThrottle(nodeClock, rejectionLogIntervalMs)
-  const closeLater = closingWith(olderUsers)
   const isAdmitted = async (stream: ByteStream): Promise<boolean> => {
     const first = await receiveFirstFrame<Frame>(stream, Object, nodeClock)
     if (first.klamm !== privateFormat) {
-      if (Atomics.load(olderUsers, 0) > 0) {
-        unreadFirstFrame(stream, first)
-        closeLater(stream)
-        return true
-      }
       // A Kafka client gets no response, as from any peer port.
       if (first.klamm !== undefined) stream.write([frameOf({})])
       return false

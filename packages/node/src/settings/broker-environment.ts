@@ -104,7 +104,7 @@ export function misnamedVariables(variables: Variables, options: object = {}): s
     if (commandVariable.test(name) || variables[plain] || variables[`${plain}_FILE`]) return []
     settings ??= new Map(settingsIn(brokerFileSchema(), []))
     const setting = settingOf(prefix + rest, settings) ?? settingOf(plain, settings)
-    const key = rest === 'DEFAULTS' ? 'defaults' : setting?.path[0]
+    const key = setting?.path[0]
     if (key === undefined || Reflect.get(options, key) !== undefined) return []
     return `the broker ignores ${excerpt(name)}: did you mean ${excerpt(prefix + rest)}?`
   })
@@ -112,7 +112,7 @@ export function misnamedVariables(variables: Variables, options: object = {}): s
 
 function isBrokerVariable(name: string, text: string): boolean {
   const isLink = serviceLink.test(name) || (name.endsWith('_PORT') && /^[a-z]+:\/\//.test(text))
-  // A service reads this one itself: it is no key of a broker's config file.
+  // This one is accepted, and has no effect.
   return name.startsWith(prefix) && !isLink && name !== `${prefix}DEFAULTS`
 }
 

@@ -20,7 +20,6 @@ import {
   type TcpAddress,
 } from './broker-schema.ts'
 import { type BrokerSources, combineSources, labelOf } from './broker-sources.ts'
-import type { UseFlag } from './first-use.ts'
 import { fixedAddresses, joinAddresses, type PeerAddresses } from './peer-addresses.ts'
 
 type PeerValues = NonNullable<BrokerValues['peers']>
@@ -48,8 +47,6 @@ export type PeerCredentials = Pick<CommonSettings['peers'], 'tls' | 'secrets'>
 interface CommonSettings extends Readonly<Tuning> {
   /** Default: true. */
   readonly mayBootstrap?: boolean
-  /** Set for a broker that has started before its first use. */
-  readonly useFlag?: UseFlag | undefined
   /** Set by the process that runs a broker with `peers.isPrivate`. */
   readonly privatePort?: PrivatePort | undefined
   /** Default: a zone of its own. */
@@ -258,6 +255,4 @@ export function checkMetricsAccess(
 /** Plain data, so that it can be sent to the broker's thread. */
 export interface PrivatePort {
   readonly secret: string
-  /** A shared counter of the directory's users whose release cannot prove the secret. */
-  readonly olderUsers: Int32Array
 }

@@ -15,15 +15,10 @@ export function partitionerNamed(
   name: PartitionerName,
   runBytes: number,
   random: Random,
-  spreads = false,
 ): Partitioner | undefined {
-  const sticky = new StickyPartitioner(runBytes, random)
   const byName: Readonly<Record<string, Partitioner>> = {
-    murmur2: new KeyedPartitioner(
-      murmur2,
-      spreads ? new StickyPartitioner(runBytes, random, true) : sticky,
-    ),
-    sticky,
+    murmur2: new KeyedPartitioner(murmur2, new StickyPartitioner(runBytes, random, true)),
+    sticky: new StickyPartitioner(runBytes, random),
     roundRobin: new RoundRobinPartitioner(random),
     kafkajsLegacy: new KeyedPartitioner(legacyMurmur2, new RoundRobinPartitioner(random)),
   }

@@ -3,25 +3,10 @@
 export const signalExitCodes = { SIGINT: 130, SIGTERM: 143 } as const
 export type StopSignal = keyof typeof signalExitCodes
 
-/**
- * How an unused broker makes way. With `replace`, the next one has its directory. Otherwise its
- * data moves to another one, or it leaves its cluster.
- */
-export type Replacement = 'replace' | 'move' | 'leave'
-
-/** What a process wants of a broker that is still unused: to use it, to replace it, or neither. */
-export type Intent = 'use' | Replacement | 'none'
-
 /** The part of a broker's status that decides the roles of its host's processes. */
 export interface OwnerStatus {
   /** `opening` lasts until the broker listens for the first time in its process. */
   readonly phase: 'opening' | 'starting' | 'ready' | 'crashed' | 'lost' | 'stopping'
-  /** No process of the host has used the broker since it joined at the start. */
-  readonly isUnused?: boolean | undefined
-  /** Such a broker stops, so that a process can run it with the options of `startBroker`. */
-  readonly isYielding?: boolean | undefined
-  /** Whether it yields to a broker that has another data directory, or none. */
-  readonly isAbandoned?: boolean | undefined
 }
 
 export interface CloseLimits {
@@ -32,20 +17,15 @@ export interface CloseLimits {
   readonly waitUntilMs?: number
   /** When the stopping broker gives up its hand-over. */
   readonly handOverUntilMs?: number
-  /** Set if the process goes on with another broker, so that its exit code must not change. */
-  readonly replacement?: Replacement
 }
 
 /** What is fixed when the machine is created. */
 export interface Facts {
-  readonly isOnDemand: boolean
   readonly isDevelopment: boolean
-  /** Whether the broker runs on the application's event loop, which `process.exit` ends. */
-  readonly isInline: boolean
   readonly processStartMs: number
 }
 
-/** What the application has declared, with `defaults` and `closeOnSignal`. */
+/** What the application has declared, with `closeOnSignal`. */
 export interface Plan {
   readonly timeoutMs: number
   readonly drainDelayMs: number
@@ -54,8 +34,6 @@ export interface Plan {
   readonly steps: readonly Step[]
   /** False without `closeOnSignal`: a signal then interrupts the program, as its exit code says. */
   readonly expectsSignal: boolean
-  readonly exitsWhenLost: boolean
-  readonly hasDataExitCode: boolean
 }
 
 /** `relays` closes outboxes, which requests and jobs write to, and which need the database. */
@@ -69,8 +47,7 @@ export type Event = Union<{
   timer: { name: TimerName }
 
   // From the application and its process.
-  start: { isUnused: boolean }
-  used: object
+  start: object
   plan: { plan: Plan }
   close: { limits: CloseLimits }
   signal: { signal: StopSignal }
@@ -84,22 +61,13 @@ export type Event = Union<{
   /** The stop during that exit has left data behind. */
   exitLeftData: object
 
-  // Only from `legacy/`.
-  /** The application handles a signal, and decides when to exit. */
-  applicationSignal: object
-  /** With `isFatal`, the signal would have killed the process, and still does. */
-  secondSignal: { signal: StopSignal; isFatal: boolean }
-
   // From the shared directory.
   locked: object
   linked: { pid: number; status: OwnerStatus }
   seekFailed: { error: Error }
   unlinked: object
-  ownerAppeared: object
   launched: { error?: Error }
   status: { status: OwnerStatus }
-  intent: { intent: Intent }
-  yielded: object
   drained: { isNeeded: boolean }
   left: object
   released: { left?: { hasSurvivors: boolean } | undefined; error?: Error }
@@ -110,7 +78,7 @@ export type Event = Union<{
 export type Effect = Union<{
   log: { level: 'info' | 'warn' | 'error'; message: string; fields?: Record<string, unknown> }
   /** Replaces the timer of that name. Without `atMs`, cancels it. */
-  timer: { name: TimerName; atMs?: number; isBackground?: boolean }
+  timer: { name: TimerName; atMs?: number }
 
   // For the process.
   announceExit: object
@@ -128,22 +96,15 @@ export type Effect = Union<{
   exitCode: { code: number; replaces: 'unset' | 'success' | 'any' }
   /** When the process's other brokers have closed too. */
   exit: object
-  exitNow: { code: number; handsOver: boolean; signal?: StopSignal }
+  exitNow: { code: number }
 
   // For the shared directory.
   /** `locked`, `linked` or `seekFailed`, also after `cancelSeek`. */
-  seek: { intent: Intent }
+  seek: object
   cancelSeek: object
-  /** `ownerAppeared`, if there is a contact file. */
-  lookForOwner: object
   /** `launched`. */
-  launch: { isUnused: boolean }
+  launch: object
   started: { error?: Error }
-  markUsed: object
-  sendIntent: { intent: Intent }
-  announceYield: { isAbandoned: boolean }
-  /** `yielded`. */
-  yield: { leave: boolean; timeoutMs: number }
   /** `drained`. */
   drain: { sinceMs: number; timeoutMs: number }
   /** `left`. */

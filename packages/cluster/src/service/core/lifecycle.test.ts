@@ -21,7 +21,7 @@ test('signals, exits and lost directories in every state break no invariant', ()
   if (seeds(seedCount).length < seedCount) return
   const states = [...Object.keys(nextRoles).slice(1), ...phases.slice(0, -1)]
   const wanted = states.flatMap(state =>
-    ['signal', 'secondSignal', 'exit', 'directoryLost'].map(fault => `${fault} ${state}`),
+    ['signal', 'exit', 'directoryLost'].map(fault => `${fault} ${state}`),
   )
   expect(wanted.filter(each => !struck.has(each))).toEqual([])
 })
@@ -48,11 +48,6 @@ const alters =
 
 const mutations: readonly [string, string, Mutation][] = [
   ['SVC-1', 'a follower starts a broker too', misreads({ kind: 'linked' }, { kind: 'locked' })],
-  [
-    'SVC-1',
-    'a used broker is replaced',
-    misreads({ kind: 'status' }, { status: { phase: 'ready', isUnused: true } }),
-  ],
   ['SVC-2', 'an old process never takes over', ignores({ kind: 'timer', name: 'seek' })],
   [
     'SVC-3',
@@ -63,8 +58,8 @@ const mutations: readonly [string, string, Mutation][] = [
   ['SVC-4', 'a step that hangs has no limit', ignores({ kind: 'timer', name: 'phase' })],
   [
     'SVC-4',
-    'a second signal skips the hand-over',
-    alters({ kind: 'exitNow' }, { handsOver: false }),
+    'a signal skips the hand-over',
+    alters({ kind: 'announceExit' }, { kind: 'exitNow', code: 143 }),
   ],
   ['SVC-4', 'timeoutMs has no effect', ignores({ kind: 'timer', name: 'exit' })],
   ['SVC-5', 'data left behind exits with 1', alters({ kind: 'exitCode' }, { code: 1 })],

@@ -16,7 +16,7 @@ import {
 import { Ownership } from './ownership.ts'
 import { Schedule } from './schedule.ts'
 
-/** In their order. `forced` is the short hand-over of an inline broker after a second signal. */
+/** In their order. */
 export const phases = [
   'running',
   'before',
@@ -25,7 +25,6 @@ export const phases = [
   'resources',
   'closing',
   'after',
-  'forced',
   'exited',
 ] as const
 
@@ -33,9 +32,6 @@ export type Phase = (typeof phases)[number]
 
 /** `EX_TEMPFAIL` of sysexits.h. Node.js uses the codes up to 14, and signals those from 129. */
 export const dataExitCode = 75
-
-/** The limits of an exit that cannot wait, in ms. The application answers no request meanwhile. */
-const forcedMs = { handOver: 3_000, total: 5_000 }
 
 export class Lifecycle {
   readonly ownership: Ownership
@@ -54,7 +50,6 @@ export class Lifecycle {
   #isDirectoryLost = false
   /** Whether this process has stopped, or is stopping, a broker whose data others may lack. */
   #owesData = false
-  #forcedExit: Effect | undefined
 
   constructor(facts: Facts) {
     this.#facts = facts
@@ -72,7 +67,7 @@ export class Lifecycle {
 
   step(event: Event, nowMs: number): Effect[] {
     this.#out.nowMs = nowMs
-    if (event.kind === 'exitLeftData' && this.#plan?.hasDataExitCode) this.#onDataLeft()
+    if (event.kind === 'exitLeftData') this.#onDataLeft()
     if (this.phase !== 'exited') {
       this.ownership.on(event)
       this.#on(event)
@@ -93,11 +88,6 @@ export class Lifecycle {
       case 'signal':
         if (!this.isExiting) this.#beginExit(event.signal)
         return
-      case 'applicationSignal':
-        if (!this.isExiting) this.#run('jobs')
-        return
-      case 'secondSignal':
-        return void this.#force(event.signal, event.isFatal)
       case 'stepEnded':
         return void this.#endStep(event.step, event.failure)
       case 'connectionsCut':
@@ -109,7 +99,7 @@ export class Lifecycle {
         if (this.broker === 'closingClients') this.#stop()
         return
       case 'drained':
-        this.#owesData = !this.#limits?.replacement
+        this.#owesData = true
         return
       case 'released':
         return void this.#onReleased(event)
@@ -125,14 +115,10 @@ export class Lifecycle {
         return
       case 'exitLeftData':
       case 'start':
-      case 'used':
       case 'locked':
       case 'seekFailed':
       case 'unlinked':
-      case 'ownerAppeared':
       case 'launched':
-      case 'intent':
-      case 'yielded':
       case 'left':
         // `step` and `Ownership` handle these.
         return
@@ -143,7 +129,7 @@ export class Lifecycle {
 
   /** Takes the transitions that wait for a condition. */
   #advance(): void {
-    if (!this.isExiting && this.isLost && this.#plan?.exitsWhenLost && this.broker === 'open') {
+    if (!this.isExiting && this.isLost && this.#plan && this.broker === 'open') {
       this.#out.log('error', 'exiting, because the broker cannot be restarted')
       this.#fail()
       this.#beginExit(undefined)
@@ -157,7 +143,6 @@ export class Lifecycle {
       this.#run('after')
     }
     if (this.phase === 'after' && !this.#running.has('after')) this.#exit({ kind: 'exit' })
-    if (this.phase === 'forced' && this.broker === 'closed') this.#exit(this.#forcedExit)
   }
 
   #beginExit(signal: StopSignal | undefined): void {
@@ -286,8 +271,6 @@ export class Lifecycle {
         return void this.#closeResources()
       case 'resources':
         return void this.#closeBroker()
-      case 'forced':
-        return void this.#onTimeout()
       case 'running':
       case 'closing':
       case 'after':
@@ -305,23 +288,7 @@ export class Lifecycle {
     const message = `exiting, because the shutdown takes longer than timeoutMs${advice}`
     this.#out.log('error', message, fields)
     const code = mayOweData ? this.#codeForData : 1
-    this.#exit(this.#forcedExit ?? { kind: 'exitNow', code, handsOver: false })
-  }
-
-  #force(signal: StopSignal, isFatal: boolean): void {
-    if (this.phase === 'forced') return
-    const advice = "with defaults: '0.7', the shutdown would have finished"
-    const fields = { signal, cutOff: this.#unfinished }
-    this.#out.log('warn', `exiting at once, because of a second signal; ${advice}`, fields)
-    const code = signalExitCodes[signal]
-    this.#forcedExit = { kind: 'exitNow', code, handsOver: true, ...(isFatal && { signal }) }
-    if (!this.#facts.isInline) return void this.#exit(this.#forcedExit)
-    const { nowMs } = this.#out
-    this.#enter('forced', nowMs + forcedMs.total)
-    if (this.broker === 'stopping' || this.broker === 'closed') return
-    this.#limits = { leave: false, timeoutMs: 0, handOverUntilMs: nowMs + forcedMs.handOver }
-    this.#close(this.#limits)
-    this.#stop()
+    this.#exit({ kind: 'exitNow', code })
   }
 
   #onExit(): void {
@@ -333,23 +300,21 @@ export class Lifecycle {
 
   #onDirectoryLost({ directory, isWorking }: Event & { kind: 'directoryLost' }): void {
     const { isDevelopment } = this.#facts
-    const ends = isDevelopment || this.#plan?.exitsWhenLost === true
-    if (ends && !this.ownership.isStarting) this.ownership.forbidTakeOver()
     if (this.#isDirectoryLost || this.ownership.isStarting) return
+    this.ownership.forbidTakeOver()
     this.#isDirectoryLost = true
     const problem = `the ${isDevelopment ? 'development' : 'data'} directory ${directory} was deleted`
     if (!isDevelopment) {
-      this.isLost ||= ends
+      this.isLost = true
       const advice = 'mount its volume again or restore a backup, and restart this process'
-      const hint = ends ? '' : ". With defaults: '0.7', it would exit"
-      this.#out.log('error', `${problem} or unmounted: ${advice}${hint}`)
+      this.#out.log('error', `${problem} or unmounted: ${advice}`)
       return
     }
     if (this.broker !== 'open' || this.isExiting) return
     if (isWorking) {
       // Workers cannot move to a new cluster, and only the program's start adds its schedulers.
       this.#out.log('error', `exiting, because ${problem}: start this process again`)
-      this.#exit({ kind: 'exitNow', code: 1, handsOver: false })
+      this.#exit({ kind: 'exitNow', code: 1 })
     } else {
       this.#out.log('warn', `${problem}: the next call of a queue creates it again`)
       this.#close({ leave: false, timeoutMs: 0 })
@@ -392,7 +357,7 @@ export class Lifecycle {
 
   /** A directory that is gone cannot be kept. */
   get #codeForData(): number {
-    return this.#plan?.hasDataExitCode && !this.#isDirectoryLost ? dataExitCode : 1
+    return this.#isDirectoryLost ? 1 : dataExitCode
   }
 
   get #flushMs(): number {

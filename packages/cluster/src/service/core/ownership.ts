@@ -2,7 +2,7 @@
 // broker. The others follow it, and one of them takes over when it exits.
 
 import { assert, unreachable } from '@klamm/base/assert'
-import type { CloseLimits, Event, Facts, Intent, Output, OwnerStatus } from './events.ts'
+import type { CloseLimits, Event, Facts, Output, OwnerStatus } from './events.ts'
 
 /** The roles that may follow each role. A process without a disk has `none` until it closes. */
 export const nextRoles = {
@@ -11,8 +11,7 @@ export const nextRoles = {
   following: ['seeking', 'waiting', 'releasing'],
   waiting: ['seeking', 'releasing'],
   launching: ['owning', 'released'],
-  owning: ['yielding', 'draining'],
-  yielding: ['waiting'],
+  owning: ['draining'],
   draining: ['leaving', 'releasing'],
   leaving: ['releasing'],
   releasing: ['released'],
@@ -28,10 +27,7 @@ const defaultMs = { drain: 30_000, leave: 60_000 }
  * A process that is closing, or older than `youngMs`, lets others try first for `yieldMs`. During a
  * reload it is about to exit too, and the broker should move only once.
  */
-const takeover = { youngMs: 30_000, yieldMs: 100, retryMs: 1_000, pollMs: 50 }
-
-/** How long unused processes leave the directory to one that has called `startBroker`, in ms. */
-export const replacementMs = 10_000
+const takeover = { youngMs: 30_000, yieldMs: 100, retryMs: 1_000 }
 
 export class Ownership {
   role: Role = 'none'
@@ -44,12 +40,7 @@ export class Ownership {
   /** The last that is known, also while no process is the owner. */
   #status: OwnerStatus = { phase: 'opening' }
   #ownerPid: number | undefined
-  #isUnused = false
   #mayTakeOver = true
-  /** Another process's request, until the broker has opened and can be stopped. */
-  #yieldsTo: Intent | undefined
-  /** Until then, a waiting process leaves the lock to the one that replaces the broker. */
-  #reservedUntilMs: number | undefined
   #stop: CloseLimits | undefined
   /** Whether the stop still waits for another owner. */
   #awaitsOwner = false
@@ -60,7 +51,7 @@ export class Ownership {
   }
 
   get hasLock(): boolean {
-    return ['launching', 'owning', 'yielding', 'draining', 'leaving'].includes(this.role)
+    return ['launching', 'owning', 'draining', 'leaving'].includes(this.role)
   }
 
   on(event: Event): void {
@@ -72,7 +63,6 @@ export class Ownership {
     switch (event.kind) {
       case 'start':
         this.isStarting = true
-        this.#isUnused = event.isUnused
         this.#seek()
         return
       case 'locked':
@@ -91,14 +81,6 @@ export class Ownership {
       case 'status':
         this.#status = event.status
         return
-      case 'used':
-        return void this.#onUsed()
-      case 'intent':
-        return void this.#onIntent(event.intent)
-      case 'yielded':
-        return void this.#onVacant()
-      case 'ownerAppeared':
-        return void this.#endReservation()
       case 'drained':
         return void this.#onDrained(event.isNeeded)
       case 'left':
@@ -106,14 +88,12 @@ export class Ownership {
       case 'released':
         return void this.#become('released')
       case 'timer':
-        if (event.name === 'seek') this.#onSeekTimer()
+        if (event.name === 'seek' && this.role === 'waiting' && this.#mayTakeOver) this.#seek()
         if (event.name === 'owner') this.#awaitsOwner = false
         return
       case 'plan':
       case 'close':
       case 'signal':
-      case 'applicationSignal':
-      case 'secondSignal':
       case 'stepEnded':
       case 'connectionsCut':
       case 'resultsUnconfirmed':
@@ -142,50 +122,30 @@ export class Ownership {
 
   stop(limits: CloseLimits): void {
     assert(this.#stop === undefined && !this.isStarting, 'a process stops once, after its start')
-    const { leave, replacement } = limits
     this.#stop = limits
-    if (replacement) {
-      this.forbidTakeOver()
-      this.#request(replacement)
-    }
-    this.#awaitsOwner = (leave || replacement !== undefined) && this.#isOwnerChanging
-    // The owner has `replacementMs` to leave and again to hand over, and then closes its files.
-    const waitMs = replacement ? 3 * replacementMs : this.#limitMs(defaultMs.leave)
-    if (this.#awaitsOwner)
-      this.#out.add({ kind: 'timer', name: 'owner', atMs: this.#out.nowMs + waitMs })
+    this.#awaitsOwner = limits.leave && this.#isOwnerChanging
+    const atMs = this.#out.nowMs + this.#limitMs(defaultMs.leave)
+    if (this.#awaitsOwner) this.#out.add({ kind: 'timer', name: 'owner', atMs })
     this.#advance()
   }
 
-  /**
-   * A replacement needs the ports of an unused broker, even if it has another directory. A process
-   * that should leave waits while the broker changes hands, because it may get it.
-   */
+  /** A process that should leave waits while the broker changes hands, because it may get it. */
   get #isOwnerChanging(): boolean {
-    const { phase, isUnused = false, isAbandoned } = this.#status
-    if (this.#stop?.replacement) return this.role === 'following' && isUnused
-    if (isAbandoned || !this.#mayTakeOver) return false
-    if (this.role === 'following') return phase === 'stopping'
-    return ['seeking', 'waiting', 'yielding'].includes(this.role)
+    if (!this.#mayTakeOver) return false
+    if (this.role === 'following') return this.#status.phase === 'stopping'
+    return this.role === 'seeking' || this.role === 'waiting'
   }
 
   /** Takes the transitions that wait for a condition. */
   #advance(): void {
-    const { phase, isYielding } = this.#status
     // If the owner cannot start the broker, it lets go, and this process meets the same error.
-    const isFollowing = this.role === 'following' && phase !== 'opening' && !isYielding
+    const isFollowing = this.role === 'following' && this.#status.phase !== 'opening'
     if (this.isStarting && (isFollowing || this.role === 'owning')) {
       this.isStarting = false
       if (isFollowing) this.#logOwner()
       this.#out.add({ kind: 'started' })
     }
     if (this.#stop !== undefined) this.#advanceStop(this.#stop)
-    else if (this.role === 'owning' && this.#yieldsTo !== undefined) {
-      this.#become('yielding')
-      this.vacancy = 'another process restarts the broker with the options of startBroker'
-      this.#out.log('info', this.vacancy)
-      this.#out.add({ kind: 'yield', leave: this.#yieldsTo === 'leave', timeoutMs: replacementMs })
-      this.#yieldsTo = undefined
-    }
   }
 
   #advanceStop({ leave }: CloseLimits): void {
@@ -194,10 +154,10 @@ export class Ownership {
     this.forbidTakeOver()
     if (this.role === 'owning') {
       this.#become('draining')
-      const timeoutMs = this.#status.isUnused ? 0 : this.#limitMs(defaultMs.drain)
+      const timeoutMs = this.#limitMs(defaultMs.drain)
       this.#out.add({ kind: 'drain', sinceMs: this.closingSinceMs ?? 0, timeoutMs })
     } else if (['none', 'following', 'waiting'].includes(this.role)) {
-      if (leave && this.role !== 'none' && !this.#status.isAbandoned)
+      if (leave && this.role !== 'none')
         this.#out.log('info', 'the broker does not leave yet: another process of this host runs it')
       this.#release()
     }
@@ -205,17 +165,15 @@ export class Ownership {
 
   #seek(): void {
     this.#become('seeking')
-    const replaces = !this.#facts.isOnDemand && this.closingSinceMs === undefined
-    const intent = this.#isUnused ? 'none' : 'use'
-    this.#out.add({ kind: 'seek', intent: replaces ? 'replace' : intent })
+    this.#out.add({ kind: 'seek' })
   }
 
   #onLocked(): void {
     this.#become('launching')
     if (!this.isStarting)
       this.#out.log('info', 'taking over the broker from another process', { pid: this.#ownerPid })
-    this.#status = { phase: 'opening', isUnused: this.#isUnused }
-    this.#out.add({ kind: 'launch', isUnused: this.#isUnused })
+    this.#status = { phase: 'opening' }
+    this.#out.add({ kind: 'launch' })
   }
 
   #onLinked(pid: number, status: OwnerStatus): void {
@@ -224,8 +182,7 @@ export class Ownership {
     this.#status = status
     if (this.isStarting) return
     this.#logOwner()
-    // Either may have changed while the process connected.
-    if (status.isUnused && !this.#isUnused) this.#request('use')
+    // The process may have begun to close while it connected.
     if (this.closingSinceMs !== undefined) this.announceClosing()
   }
 
@@ -252,31 +209,7 @@ export class Ownership {
   #onUnlinked(): void {
     if (this.isStarting) return void this.#seek()
     this.vacancy = `process ${this.#ownerPid} has stopped running the broker: another is taking over`
-    this.#onVacant()
-  }
-
-  #onVacant(): void {
     this.#become('waiting')
-    const { isYielding, isAbandoned } = this.#status
-    if (!this.#isUnused || !isYielding) return void this.#takeOverSoon()
-    // A broker in an abandoned directory would find its ports taken.
-    this.#reservedUntilMs = isAbandoned ? Number.POSITIVE_INFINITY : this.#out.nowMs + replacementMs
-    this.#onSeekTimer()
-  }
-
-  #onSeekTimer(): void {
-    const { nowMs } = this.#out
-    if (this.role !== 'waiting' || !this.#mayTakeOver) return
-    if (this.#reservedUntilMs === undefined) return void this.#seek()
-    if (nowMs >= this.#reservedUntilMs) return void this.#endReservation()
-    const atMs = nowMs + (this.#status.isAbandoned ? takeover.retryMs : takeover.pollMs)
-    this.#out.add({ kind: 'timer', name: 'seek', atMs, isBackground: true })
-    this.#out.add({ kind: 'lookForOwner' })
-  }
-
-  #endReservation(): void {
-    if (this.#reservedUntilMs === undefined) return
-    this.#reservedUntilMs = undefined
     this.#takeOverSoon()
   }
 
@@ -288,29 +221,9 @@ export class Ownership {
     else this.#out.add({ kind: 'timer', name: 'seek', atMs: nowMs + takeover.yieldMs })
   }
 
-  #onUsed(): void {
-    this.#isUnused = false
-    this.#request('use')
-    this.#endReservation()
-  }
-
-  #request(intent: Intent): void {
-    if (this.role === 'following') this.#out.add({ kind: 'sendIntent', intent })
-    else this.#onIntent(intent)
-  }
-
-  #onIntent(intent: Intent): void {
-    if (!this.hasLock || !this.#status.isUnused || this.#status.isYielding) return
-    if (intent === 'use') this.#out.add({ kind: 'markUsed' })
-    // A later release may send other intents.
-    if (intent !== 'replace' && intent !== 'move' && intent !== 'leave') return
-    this.#yieldsTo = intent
-    this.#out.add({ kind: 'announceYield', isAbandoned: intent !== 'replace' })
-  }
-
   #onDrained(isNeeded: boolean): void {
     if (!this.#stop?.leave) return void this.#release()
-    if (isNeeded && !this.#status.isYielding) {
+    if (isNeeded) {
       const reason = 'another process of this host takes it over'
       this.#out.log('info', `the broker does not leave yet: ${reason}`)
       return void this.#release()

@@ -15,26 +15,21 @@ class Scripted {
   #nowMs = 0
 
   constructor(command: ScriptCommand) {
-    const [role, isUnused] = [command.string('as', ''), command.boolean('unused')]
-    const hasDefaults = command.boolean('defaults')
+    const role = command.string('as', '')
     this.#machine = new Lifecycle({
-      isOnDemand: !command.boolean('startBroker'),
       isDevelopment: command.boolean('development'),
-      isInline: command.boolean('inline'),
       processStartMs: 0,
     })
-    this.#send({ kind: 'start', isUnused })
+    this.#send({ kind: 'start' })
     if (role === '') return
     if (role === 'owner') for (const kind of ['locked', 'launched'] as const) this.#send({ kind })
-    else this.#send({ kind: 'linked', pid: 1, status: { phase: 'ready', isUnused } })
+    else this.#send({ kind: 'linked', pid: 1, status: { phase: 'ready' } })
     const plan = {
       timeoutMs: 25_000,
       drainDelayMs: command.number('drainDelayMs', 0),
       leave: false,
       steps: command.list('steps', []) as Step[],
       expectsSignal: true,
-      exitsWhenLost: hasDefaults,
-      hasDataExitCode: hasDefaults,
     }
     this.#send({ kind: 'plan', plan })
     this.#lines.length = 0

@@ -4,7 +4,6 @@ import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { OpenClients } from '../../clients/open-clients.ts'
 import { LifecycleRunner } from '../lifecycle-runner.ts'
-import { serviceSettings } from '../service-settings.ts'
 import type { CloseOnSignalOptions } from './close-options.ts'
 import { ProcessDriver } from './process-driver.ts'
 
@@ -22,8 +21,6 @@ function fakeProcess(env = {}) {
   const limits: object[] = []
   const target = Object.assign(new EventEmitter(), {
     env,
-    pid: 7,
-    kill: (_pid: number, name: string) => steps.push(`killed by ${name}`),
     exitCode: undefined as number | undefined,
     exit: (code?: number) => void steps.push(`exit ${code ?? target.exitCode ?? 0}`),
   })
@@ -48,7 +45,7 @@ function fakeProcess(env = {}) {
       },
       closed() {},
     })
-    const driver = new ProcessDriver(target, runner, clients, serviceSettings({}, env, true))
+    const driver = new ProcessDriver(target, runner, clients, true)
     if (options !== undefined) driver.closeOnSignal(options)
     return driver
   }
@@ -75,24 +72,6 @@ test.each([
   install({ before, timeoutMs: 3_000 })
   await signal('SIGTERM', 1_300)
   expect(steps).toEqual(['close', 'exit 1'])
-})
-
-test('a second signal exits at once, unless it is the same Ctrl-C', async () => {
-  const { steps, install, signal } = fakeProcess()
-  install({}, never)
-  await signal('SIGINT', 10)
-  await signal('SIGINT', 1_000)
-  expect(steps).toEqual([])
-  await signal('SIGTERM', 0)
-  expect(steps).toEqual(['exit 143'])
-})
-
-test('on Heroku, a repeated SIGTERM lets the shutdown finish', async () => {
-  const { steps, step, install, signal } = fakeProcess({ DYNO: 'web.1' })
-  install({}, step('close', 1_500))
-  await signal('SIGTERM', 1_000)
-  await signal('SIGTERM', 1_000)
-  expect(steps).toEqual(['close', 'exit 0'])
 })
 
 test.each([
@@ -138,8 +117,8 @@ test.each([
 test.each([
   [{}, 0],
   [undefined, 143],
-])('with defaults and %o, other listeners and signals change nothing', async (options, code) => {
-  const { target, steps, step, install, signal } = fakeProcess({ KLAMM_BROKER_DEFAULTS: '0.7' })
+])('with the options %o, other listeners and signals change nothing', async (options, code) => {
+  const { target, steps, step, install, signal } = fakeProcess()
   target.once('SIGTERM', () => {})
   install(options, step('close', 2_500))
   for (const name of ['SIGTERM', 'SIGTERM', 'SIGINT']) await signal(name, 1_000)

@@ -3,22 +3,18 @@
 import { channel } from 'node:diagnostics_channel'
 import type { Variables } from '@klamm/node/settings/broker-environment'
 import type { OpenClients } from '../../clients/open-clients.ts'
-import { skipStopAtExit, stopThreads } from '../../launch/exit-stop.ts'
-import type { Effect, Step, StopSignal } from '../core/events.ts'
+import { skipStopAtExit } from '../../launch/exit-stop.ts'
+import type { Step } from '../core/events.ts'
 import { dataExitCode } from '../core/lifecycle.ts'
-import { detection } from '../legacy/detection.ts'
 import type { LifecycleRunner } from '../lifecycle-runner.ts'
-import type { ServiceSettings } from '../service-settings.ts'
 import { type CloseOnSignalOptions, checkCloseOptions, planOf } from './close-options.ts'
 import { HttpServers, runStep } from './http-servers.ts'
 
 /** The part of `process` that is used here. */
 export interface ProcessTarget extends NodeJS.EventEmitter {
   readonly env: Variables
-  readonly pid: number
   exitCode: number | string | null | undefined
   exit(code?: number): void
-  kill(pid: number, signal: StopSignal): unknown
 }
 
 /** A process with several brokers exits when the last one has closed. */
@@ -28,7 +24,8 @@ export class ProcessDriver implements Disposable {
   readonly #target: ProcessTarget
   readonly #runner: LifecycleRunner
   readonly #clients: OpenClients
-  #settings: ServiceSettings
+  /** Whether a signal shuts the process down without a call of `closeOnSignal`. */
+  #handlesSignals: boolean
   /** Undefined until `closeOnSignal` is called. */
   #options: CloseOnSignalOptions | undefined
   #servers: HttpServers | undefined
@@ -38,12 +35,12 @@ export class ProcessDriver implements Disposable {
     target: ProcessTarget,
     runner: LifecycleRunner,
     clients: OpenClients,
-    settings: ServiceSettings,
+    handlesSignals: boolean,
   ) {
     this.#target = target
     this.#runner = runner
     this.#clients = clients
-    this.#settings = settings
+    this.#handlesSignals = handlesSignals
     const shutdowns = shutdownsOf.get(target) ?? new Set()
     shutdownsOf.set(target, shutdowns)
     runner.handle({
@@ -75,15 +72,19 @@ export class ProcessDriver implements Disposable {
         // In a later turn, so that the callers of `close` continue first.
         if (shutdowns.size === 0) runner.clock.setTimer(0, () => target.exit())
       },
-      exitNow: effect => this.#exitNow(effect),
+      exitNow: ({ code }) => {
+        this.#servers?.[Symbol.dispose]()
+        skipStopAtExit()
+        target.exit(code)
+      },
     })
     this.#apply()
   }
 
-  configure(settings: ServiceSettings): void {
+  configure(handlesSignals: boolean): void {
     const { isExiting, broker } = this.#runner.machine
     if (isExiting || broker !== 'open') return
-    this.#settings = settings
+    this.#handlesSignals = handlesSignals
     this.#apply()
   }
 
@@ -104,29 +105,25 @@ export class ProcessDriver implements Disposable {
   }
 
   get #steps(): CloseOnSignalOptions {
-    const { infersLifecycle, handlesSignals } = this.#settings
-    return this.#options ?? (handlesSignals && !infersLifecycle ? { server: 'all' } : {})
+    return this.#options ?? (this.#handlesSignals ? { server: 'all' } : {})
   }
 
   #apply(): void {
     const { send, clock, facts } = this.#runner
-    const { handlesSignals, exitsWhenLost, hasDataExitCode } = this.#settings
     const expectsSignal = this.#options !== undefined
     if (this.#steps.server ?? this.#steps.before)
       this.#servers ??= new HttpServers(clock, !facts.isDevelopment)
     this.#servers?.watch(this.#steps.server)
     // The earlier listeners go last: without any, a signal would kill the process.
     using _earlier = this.#listeners
-    this.#listeners = expectsSignal || handlesSignals ? this.#listen(expectsSignal) : undefined
+    this.#listeners = expectsSignal || this.#handlesSignals ? this.#listen() : undefined
     const plan = planOf(this.#steps, this.#target.env)
-    send({ kind: 'plan', plan: { ...plan, expectsSignal, exitsWhenLost, hasDataExitCode } })
+    send({ kind: 'plan', plan: { ...plan, expectsSignal } })
   }
 
-  #listen(isExpected: boolean): Disposable {
-    const { send, clock } = this.#runner
+  #listen(): Disposable {
+    const { send } = this.#runner
     const target = this.#target
-    if (this.#settings.infersLifecycle)
-      return detection.watchSignals({ target, clock, isExpected }, send)
     const listeners = new DisposableStack()
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
       const listener = (): void => send({ kind: 'signal', signal })
@@ -137,25 +134,12 @@ export class ProcessDriver implements Disposable {
   }
 
   async #run(step: Step, timeoutMs: number | undefined): Promise<void> {
-    if (step === 'jobs' && timeoutMs === undefined) return await this.#clients.stopConsumers()
     if (step === 'jobs') return await this.#clients.closeHandlers(timeoutMs)
     if (step === 'relays') return await this.#clients.closeConsumers(timeoutMs)
     if (step !== 'requests') return await runStep(this.#steps[step], this.#runner.clock)
     // A framework that listens to the signal too expects to be the first to close its server.
     await undefined
-    const mayEndWebSockets = (): boolean =>
-      this.#settings.endsWebSockets && this.#runner.machine.awaitsOnlyRequests
+    const mayEndWebSockets = (): boolean => this.#runner.machine.awaitsOnlyRequests
     await this.#servers?.close(this.#steps.server, mayEndWebSockets)
-  }
-
-  #exitNow({ code, handsOver, signal }: Effect & { kind: 'exitNow' }): void {
-    this.#servers?.[Symbol.dispose]()
-    if (handsOver) stopThreads()
-    else skipStopAtExit()
-    if (signal !== undefined) {
-      this.#listeners?.[Symbol.dispose]()
-      this.#target.kill(this.#target.pid, signal)
-    }
-    this.#target.exit(code)
   }
 }

@@ -2,7 +2,6 @@
 
 import { ConfigError, Deadline, type Logger } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
-import type { Intent } from '../core/events.ts'
 import { OwnerLink } from './owner-link.ts'
 import { isThisProcess, readContact, tryLockAsOwner } from './owner-lock.ts'
 
@@ -21,7 +20,6 @@ type Role =
 
 interface RoleOptions {
   readonly log: Logger
-  readonly intent: Intent
   readonly onStatus: () => void
   readonly signal: AbortSignal
   /** Whether to wait for as long as the owner is silent, as it is at a breakpoint. */
@@ -31,7 +29,7 @@ interface RoleOptions {
 /** Rejects with ConfigError if the owner cannot be reached, or with `signal.reason`. */
 export async function findRole(
   directory: string,
-  { log, intent, onStatus, signal, waitsForOwner }: RoleOptions,
+  { log, onStatus, signal, waitsForOwner }: RoleOptions,
 ): Promise<Role> {
   // Attempts are counted, not time, of which a busy event loop can use up any amount.
   for (let attempt = 1; ; attempt++) {
@@ -46,7 +44,7 @@ export async function findRole(
           'respond: if it is at a breakpoint or suspended, resume or stop it',
       )
     })
-    const link = contact && (await OwnerLink.open(contact, onStatus, deadline.signal, intent))
+    const link = contact && (await OwnerLink.open(contact, onStatus, deadline.signal))
     warning.cancel()
     if (contact && link) return { link, isThisProcess: isThisProcess(contact) }
     signal.throwIfAborted()

@@ -5,14 +5,15 @@
 import { Buffer } from 'node:buffer'
 import type { ByteStream } from '@klamm/base/env'
 import { FrameReader } from '@klamm/protocol'
-import type { Intent } from '../core/events.ts'
 import type { BrokerStatus, ServiceHealth } from '../member.ts'
 import type { SettingsDigest } from './settings-digest.ts'
 
 export type ToOwner =
-  /** The first message. The token proves that the sender can read the data directory. */
-  | { readonly kind: 'hello'; readonly token: string; readonly intent?: Intent }
-  | { readonly kind: 'intent'; readonly intent: Intent }
+  /**
+   * The first message. The token proves that the sender can read the data directory. Without
+   * `intent`, an owner of 0.9.0 would open its private port to all users of the host.
+   */
+  | { readonly kind: 'hello'; readonly token: string; readonly intent: 'use' }
   | { readonly kind: 'health' | 'metrics' }
   /** The sender is shutting down, and needs the broker only until its clients have closed. */
   | { readonly kind: 'closing' }

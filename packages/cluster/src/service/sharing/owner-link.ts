@@ -2,7 +2,6 @@
 
 import type { ByteStream } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
-import type { Intent } from '../core/events.ts'
 import { type BrokerStatus, type BrokerView, type ServiceHealth, unknownHealth } from '../member.ts'
 import { type FromOwner, receive, send } from './messages.ts'
 import type { OwnerContact } from './owner-lock.ts'
@@ -59,7 +58,6 @@ export class OwnerLink implements BrokerView {
     contact: OwnerContact,
     onStatus: () => void,
     signal: AbortSignal,
-    intent: Intent = 'use',
   ): Promise<OwnerLink | undefined> {
     const { path, token } = contact
     const link = await new SocketNetwork().connect({ kind: 'unix', path }, signal).then(
@@ -70,7 +68,7 @@ export class OwnerLink implements BrokerView {
     const onAbort = (): void => link.close()
     signal.addEventListener('abort', onAbort)
     if (signal.aborted) onAbort()
-    send(link.#stream, { kind: 'hello', token, intent })
+    send(link.#stream, { kind: 'hello', token, intent: 'use' })
     const welcome = await link.#welcome.promise
     signal.removeEventListener('abort', onAbort)
     return welcome && link
@@ -100,10 +98,6 @@ export class OwnerLink implements BrokerView {
 
   announceClosing(): void {
     send(this.#stream, { kind: 'closing' })
-  }
-
-  announceIntent(intent: Intent): void {
-    send(this.#stream, { kind: 'intent', intent })
   }
 
   unref(): void {

@@ -16,7 +16,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
 import { systemCode, tryLockExclusive } from '@klamm/base/node'
-import { isUnused } from '@klamm/node/directory/first-start'
 import { fullDiskAdvice } from '@klamm/node/directory/full-disk'
 
 const files = { lock: '.klamm.owner.lock', contact: '.klamm.owner' }
@@ -44,11 +43,6 @@ export function useDirectory(directory: string): Disposable {
   if (used.has(path)) throw usedTwice(directory)
   used.add(path)
   return { [Symbol.dispose]: () => void used.delete(path) }
-}
-
-/** Whether it is missing, or has no data. Throws ConfigError. */
-export function isEmptyDirectory(directory: string): boolean {
-  return orConfigError(directory, () => isUnused(directory))
 }
 
 export function usedTwice(directory: string): ConfigError {

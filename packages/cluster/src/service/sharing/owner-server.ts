@@ -2,13 +2,10 @@
 // status, and answers their requests for its health and metrics.
 
 import { backgroundClock } from '@klamm/base/clock'
-import { type ByteStream, type Listener, type Logger, Notifier } from '@klamm/base/env'
+import { type ByteStream, type Listener, Notifier } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
-import type { PrivatePort } from '@klamm/node/peers/private-port'
-import type { Intent } from '../core/events.ts'
 import type { BrokerView } from '../member.ts'
 import { receive, send, type ToOwner } from './messages.ts'
-import { admitOlderUser } from './older-users.ts'
 import { isSameToken, newContact, publishContact } from './owner-lock.ts'
 import type { SettingsDigest } from './settings-digest.ts'
 
@@ -24,31 +21,20 @@ const signalSpreadMs = 200
 
 type UserState = 'unknown' | 'running' | 'closing'
 
-interface OwnerServerOptions {
-  readonly settings: SettingsDigest
-  readonly privatePort: PrivatePort | undefined
-  readonly log: Logger
-  readonly onIntent: (intent: Intent) => void
-}
-
 export class OwnerServer implements AsyncDisposable {
+  readonly portSecret: string | undefined
   readonly #broker: BrokerView
-  readonly #options: OwnerServerOptions
+  readonly #settings: SettingsDigest
   readonly #contact = newContact()
   readonly #users = new Map<ByteStream, UserState>()
-  /** The results of `admitOlderUser`. */
-  readonly #olderUsers = new WeakMap<ByteStream, () => void>()
   readonly #changed = new Notifier(nodeClock)
   #listener: Listener | undefined
   #published: Disposable | undefined
 
-  constructor(broker: BrokerView, options: OwnerServerOptions) {
+  constructor(broker: BrokerView, settings: SettingsDigest, portSecret: string | undefined) {
     this.#broker = broker
-    this.#options = options
-  }
-
-  get portSecret(): string | undefined {
-    return this.#options.privatePort?.secret
+    this.#settings = settings
+    this.portSecret = portSecret
   }
 
   /** With `isUnref`, the other processes do not keep this one running. */
@@ -119,8 +105,6 @@ export class OwnerServer implements AsyncDisposable {
       onMessage: message => this.#answer(stream, message).catch(() => stream.destroy()),
       onClose: () => {
         timer.cancel()
-        // A command disconnects without `closing`, and only then uses the port.
-        if (this.#users.get(stream) === 'closing') this.#olderUsers.get(stream)?.()
         this.#users.delete(stream)
         this.#changed.notify()
       },
@@ -129,21 +113,15 @@ export class OwnerServer implements AsyncDisposable {
   }
 
   async #answer(stream: ByteStream, message: ToOwner): Promise<void> {
-    const { settings, privatePort, log, onIntent } = this.#options
     const { kind } = message
     const state = this.#users.get(stream)
     if (state === 'unknown') {
       if (kind !== 'hello' || !isSameToken(`${message.token}`, this.#contact.token))
         return stream.destroy()
-      // Releases before 0.6.0 state none.
-      if (privatePort && message.intent === undefined)
-        this.#olderUsers.set(stream, admitOlderUser(privatePort, log))
-      onIntent(message.intent ?? 'use')
       this.#users.set(stream, 'running')
-      send(stream, { kind: 'welcome', settings, status: this.#broker.status })
+      send(stream, { kind: 'welcome', settings: this.#settings, status: this.#broker.status })
     } else if (kind === 'health') send(stream, { kind, value: await this.#broker.health() })
     else if (kind === 'metrics') send(stream, { kind, value: await this.#broker.metrics() })
-    else if (kind === 'intent') onIntent(message.intent)
     else if (kind === 'closing' && state === 'running') {
       this.#users.set(stream, 'closing')
       this.#changed.notify()

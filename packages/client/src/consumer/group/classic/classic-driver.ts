@@ -21,6 +21,9 @@ import {
   subscriptionFor,
 } from './leader.ts'
 
+/** Keeps a short heartbeat interval from turning every brief delay into a warning. */
+const minStallMs = 9_000
+
 type Effect<K extends ClassicEffect['kind']> = Extract<ClassicEffect, { kind: K }>
 
 const advice: Partial<Record<Failure['error'], string>> = {
@@ -56,10 +59,7 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
         groupInstanceId: options.groupInstanceId,
         sessionTimeoutMs: options.sessionTimeoutMs,
         heartbeatIntervalMs: options.heartbeatIntervalMs,
-        minStallMs: Math.min(
-          core.options.defaults.minHeartbeatStallMs,
-          options.sessionTimeoutMs / 2,
-        ),
+        minStallMs: Math.min(minStallMs, options.sessionTimeoutMs / 2),
         isCooperative: isCooperative(options.assignors),
         retry: core.options.retry,
       },

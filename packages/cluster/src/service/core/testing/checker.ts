@@ -6,7 +6,6 @@ import type { Effect, Event, Plan, Step } from '../events.ts'
 
 interface World {
   readonly nowMs: number
-  readonly isDevelopment: boolean
 }
 
 export class Checker {
@@ -20,7 +19,6 @@ export class Checker {
   #exitCode = 0
   #hasFailed = false
   #hasLeftData = false
-  #isReplaced = false
 
   constructor(plan: Plan, world: World) {
     this.#plan = plan
@@ -37,12 +35,12 @@ export class Checker {
       this.#hasFailed = true
     if (event.kind === 'connectionsCut' && event.requests > 0) this.#hasFailed = true
     if (event.kind === 'resultsUnconfirmed' && this.#sinceMs !== undefined) this.#hasFailed = true
-    if (event.kind === 'released' && event.left && !this.#isReplaced) this.#hasLeftData = true
+    if (event.kind === 'released' && event.left) this.#hasLeftData = true
     if ('status' in event && event.status.phase === 'lost') this.#seen.add('lost')
   }
 
   onEffect(effect: Effect): void {
-    const { nowMs, isDevelopment } = this.#world
+    const { nowMs } = this.#world
     if (effect.kind === 'announceExit') this.#sinceMs ??= nowMs
     if (effect.kind === 'run') this.#onRun(effect.step, effect.timeoutMs)
     if (effect.kind === 'cutConnections')
@@ -53,8 +51,7 @@ export class Checker {
       assert(areClosed || this.#share > 0.79, 'SVC-3: the clients close before the resources')
       assert(this.#share < 0.81, 'SVC-4: the application has used the time of the hand-over')
     }
-    if (effect.kind === 'release') this.#isReplaced = effect.limits.replacement !== undefined
-    if (effect.kind === 'launch' && (isDevelopment || this.#plan.exitsWhenLost))
+    if (effect.kind === 'launch')
       assert(!this.has('directoryLost'), 'SVC-6: a take-over creates a lost directory again')
     if (effect.kind === 'exitCode' && (effect.replaces === 'any' || this.#exitCode === 0))
       this.#exitCode = effect.code
@@ -64,7 +61,7 @@ export class Checker {
   /** For a process that is still alive long after the last fault. */
   checkSettled(): void {
     assert(this.has('plan'), 'SVC-2: a start does not end')
-    assert(!this.has('signal') && !this.has('secondSignal'), 'SVC-4: a process outlives a signal')
+    assert(!this.has('signal'), 'SVC-4: a process outlives a signal')
     assert(!this.has('close') || this.has('released'), 'SVC-4: close does not end')
     assert(!this.#mustExit || this.has('released'), 'SVC-6: a process idles without its broker')
   }
@@ -90,13 +87,13 @@ export class Checker {
   #onExit(effect: Effect & { kind: 'exit' | 'exitNow' }): void {
     assert(this.#share < 1.001, 'SVC-4: the exit is later than timeoutMs')
     const code = effect.kind === 'exit' ? this.#exitCode : effect.code
-    const handsOver = this.has('released') || (effect.kind === 'exitNow' && effect.handsOver)
+    const handsOver = this.has('released')
     const isGone = this.has('directoryLost')
     assert(handsOver || this.#share > 0.999 || isGone, 'SVC-4: an exit skips the hand-over')
     const isClean = !this.#hasFailed && !this.#hasLeftData && effect.kind === 'exit'
     assert(code !== 0 || (isClean && this.#open.size === 0), 'SVC-5: a failure exits with 0')
     assert(code === 0 || !isClean || this.#mustExit, 'SVC-5: a clean shutdown fails')
-    if (this.#plan.hasDataExitCode && this.has('released') && !isGone)
+    if (this.has('released') && !isGone)
       assert((code === 75) === this.#hasLeftData, 'SVC-5: 75 does not mean data left behind')
   }
 
@@ -105,12 +102,12 @@ export class Checker {
   }
 
   get #mustExit(): boolean {
-    return this.#plan.exitsWhenLost && (this.has('directoryLost') || this.#seen.has('lost'))
+    return this.has('directoryLost') || this.#seen.has('lost')
   }
 
   /** False if the application, or the loss of `.klamm-dev`, has set the order aside. */
   get #isOrderly(): boolean {
-    return this.#sinceMs !== undefined && !this.has('close') && !this.has('secondSignal')
+    return this.#sinceMs !== undefined && !this.has('close')
   }
 
   /** How much of `timeoutMs` has passed. */

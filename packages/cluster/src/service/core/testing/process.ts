@@ -1,21 +1,12 @@
 // One process of a simulated host: the real state machine, and drivers that take a random time.
 
 import { assert, unreachable } from '@klamm/base'
-import type { Effect, Event, Intent, OwnerStatus, Plan, Step } from '../events.ts'
+import type { Effect, Event, OwnerStatus, Plan, Step } from '../events.ts'
 import type { Lifecycle } from '../lifecycle.ts'
 import { Checker } from './checker.ts'
 import type { Host } from './host.ts'
 
-export const faults = [
-  'signal',
-  'secondSignal',
-  'exit',
-  'directoryLost',
-  'kill',
-  'close',
-  'used',
-  'brokerLost',
-] as const
+export const faults = ['signal', 'exit', 'directoryLost', 'kill', 'close', 'brokerLost'] as const
 
 type Drivers = { [Kind in Effect['kind']]?: (effect: Effect & { kind: Kind }) => unknown }
 
@@ -31,33 +22,27 @@ export class SimulatedProcess {
   readonly #timers = new Map<string, object>()
   readonly #pending: Effect[] = []
   #hasStarted = false
-  #isUnused: boolean
   #isCancelled = false
 
   constructor(host: Host, pid: number) {
     const { random, isDevelopment, nowMs: processStartMs } = host
-    const [isOnDemand, hasDefaults] = [random.chance(0.7), random.chance(0.5)]
     const steps: Step[] = ['before', 'requests', 'resources', 'after']
     this.#host = host
     this.#pid = pid
-    this.#isUnused = isOnDemand && random.chance(0.6)
-    const isInline = random.chance(0.3)
-    this.#machine = host.create({ isOnDemand, isDevelopment, isInline, processStartMs })
+    this.#machine = host.create({ isDevelopment, processStartMs })
     this.#plan = {
       timeoutMs: random.pick([1_600, 25_000, 120_000]),
       drainDelayMs: random.pick([0, 0, 5_000]),
       leave: random.chance(0.3),
       steps: steps.filter(() => random.chance(0.6)),
       expectsSignal: true,
-      exitsWhenLost: hasDefaults,
-      hasDataExitCode: hasDefaults,
     }
     this.checker = new Checker(this.#plan, host)
-    this.send({ kind: 'start', isUnused: this.#isUnused })
+    this.send({ kind: 'start' })
   }
 
   get needsBroker(): boolean {
-    return !this.#isUnused && !this.checker.has('close') && !this.checker.has('directoryLost')
+    return !this.checker.has('close') && !this.checker.has('directoryLost')
   }
 
   send(event: Event): void {
@@ -93,29 +78,13 @@ export class SimulatedProcess {
         this.send({ kind })
         this.#die()
         return
-      case 'used':
-        this.#isUnused = false
-        this.send({ kind })
-        return
-      case 'close': {
-        const replaced = this.#isUnused && {
-          replacement: random.pick(['replace', 'move'] as const),
-        }
-        this.send({
-          kind,
-          limits: { leave: random.chance(0.5), timeoutMs: undefined, ...replaced },
-        })
-        return
-      }
+      case 'close':
+        return void this.send({ kind, limits: { leave: random.chance(0.5), timeoutMs: undefined } })
       case 'brokerLost':
         if (owner === this && this.status.phase === 'ready') this.#update({ phase: 'lost' })
         return
       case 'signal':
         return void this.send({ kind, signal: 'SIGTERM' })
-      case 'secondSignal':
-        if (this.#plan.hasDataExitCode) this.send({ kind: 'signal', signal: 'SIGTERM' })
-        else this.send({ kind, signal: 'SIGTERM', isFatal: false })
-        return
       default:
         unreachable(kind)
     }
@@ -153,17 +122,16 @@ export class SimulatedProcess {
     closed: () => assert(this.#host.owner !== this, 'SVC-1: a closed broker has the lock'),
     exit: () => this.#die(),
     exitNow: () => this.#die(),
-    seek: ({ intent }) => this.#within(100, () => this.#seek(intent)),
+    seek: () => this.#within(100, () => this.#seek()),
     cancelSeek: () => {
       this.#isCancelled = true
     },
-    lookForOwner: () => this.#host.owner && this.send({ kind: 'ownerAppeared' }),
-    launch: ({ isUnused }) => {
-      this.status = { phase: 'opening', isUnused }
+    launch: () => {
+      this.status = { phase: 'opening' }
       this.#update({})
       this.#within(1_000, () => {
         const fails = !this.#hasStarted && this.#host.random.chance(0.1)
-        if (!fails && !this.status.isYielding) this.#update({ phase: 'ready' })
+        if (!fails) this.#update({ phase: 'ready' })
         this.send({ kind: 'launched', ...(fails && { error: new Error('the port is in use') }) })
       })
     },
@@ -172,17 +140,6 @@ export class SimulatedProcess {
       if (error) this.#die()
       else this.send({ kind: 'plan', plan: this.#plan })
     },
-    markUsed: () => this.#update({ isUnused: false }),
-    sendIntent: ({ intent }) => this.#within(5, () => this.link?.send({ kind: 'intent', intent })),
-    announceYield: ({ isAbandoned }) => {
-      assert(this.status.isUnused === true, 'SVC-1: a broker that is in use makes way')
-      this.#update({ phase: 'stopping', isYielding: true, isAbandoned })
-    },
-    yield: ({ timeoutMs }) =>
-      this.#within(timeoutMs, () => {
-        this.#unlock()
-        this.send({ kind: 'yielded' })
-      }),
     drain: ({ timeoutMs }) =>
       this.#within(timeoutMs, () => {
         this.#update({ phase: 'stopping' })
@@ -195,7 +152,7 @@ export class SimulatedProcess {
     return this.#host.processes.filter(({ link }) => link === this)
   }
 
-  #seek(intent: Intent): void {
+  #seek(): void {
     const { owner, random, hasFaults } = this.#host
     assert(owner !== this && !this.link, 'SVC-1: a process seeks a second role')
     if (this.#isCancelled || (hasFaults && random.chance(0.05)))
@@ -204,7 +161,6 @@ export class SimulatedProcess {
       this.#host.owner = this
       this.send({ kind: 'locked' })
     } else {
-      owner.send({ kind: 'intent', intent })
       this.link = owner
       this.send({ kind: 'linked', pid: owner.#pid, status: owner.status })
     }
