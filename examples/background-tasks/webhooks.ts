@@ -9,8 +9,7 @@ export const Webhook = z.object({ url: z.url({ protocol: /^https?$/ }), body: z.
 const { KAFKA_BROKERS: brokers = '127.0.0.1:9092' } = process.env
 
 export const webhooks = defineQueue('webhooks', {
-  defaults: '0.8',
-  client: new Kafka({ brokers, defaults: '0.8' }),
+  client: new Kafka({ brokers }),
   attempts: 4,
   // Short, so that you can watch it: about 0.5, 1 and 2 seconds.
   backoff: { type: 'exponential', delay: 500 },

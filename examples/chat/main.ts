@@ -30,7 +30,6 @@ await using cluster = await startCluster({ zones: 1 })
 await cluster.ready()
 const chats = defineQueue('chats', {
   client: cluster.client(),
-  defaults: '0.8',
   output: typed<string>(),
   jobs: { chat: { signals: { message: typed<string>() } } },
 })

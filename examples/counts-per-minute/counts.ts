@@ -5,7 +5,6 @@ import { defineQueue, type Kafka, string, typed } from 'klamm'
 /** Each key of the queue is one window: the record's key, and the minute of its timestamp. */
 export async function openCounts(kafka: Kafka, name: string) {
   const counts = defineQueue(name, {
-    defaults: '0.8',
     client: kafka,
     partitions: 3,
     state: typed<number>(),

@@ -6,7 +6,7 @@ import { feed, openCounts } from './counts.ts'
 
 await using cluster = await startCluster({ config: { 'group.initial.rebalance.delay.ms': 0 } })
 await cluster.ready()
-const kafka = cluster.client({ defaults: '0.8' })
+const kafka = cluster.client()
 await using admin = kafka.admin()
 const configs = { 'retention.ms': -1 }
 await admin.createTopics({ topics: [{ topic: 'views', numPartitions: 2, configs }] })

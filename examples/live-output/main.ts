@@ -31,7 +31,6 @@ async function* model(question: string, signal: AbortSignal): AsyncGenerator<str
 await using cluster = await startCluster({ dataDirectory: DATA, zones: 1 })
 await cluster.ready()
 const answers = defineQueue('answers', {
-  defaults: '0.8',
   client: cluster.client(),
   output: typed<string>(),
   jobs: { answer: { data: typed<string>() } },

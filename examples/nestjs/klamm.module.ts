@@ -10,7 +10,7 @@ export const BROKER = Symbol('broker')
 
 /** Variables such as KLAMM_BROKER_JOIN make the instances form a cluster. */
 function start(): Promise<ServiceBroker> {
-  return startBroker({ defaults: '0.8', dataDirectory: process.env.DATA ?? 'data' })
+  return startBroker({ dataDirectory: process.env.DATA ?? 'data' })
 }
 
 @Global()

@@ -21,7 +21,7 @@ function release(key: string): void {
 }
 
 await using cluster = await startCluster({ zones: 1, durability: 'memory' })
-const shared = { client: cluster.client(), defaults: '0.8' } as const
+const shared = { client: cluster.client() } as const
 const trips = defineQueue('trips', {
   ...shared,
   jobs: { trip: { data: typed<{ card: string }>() } },

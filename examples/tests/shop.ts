@@ -4,12 +4,11 @@ import { addFlow, defineQueue, typed } from 'klamm/queue'
 
 // Definitions without a client use the open test cluster.
 const payments = defineQueue('payments', {
-  defaults: '0.8',
   attempts: 3,
   backoff: { type: 'fixed', delay: '10m' },
   jobs: { charge: { data: typed<string>() } },
 })
-const mails = defineQueue('mails', { defaults: '0.8', jobs: { send: { data: typed<string>() } } })
+const mails = defineQueue('mails', { jobs: { send: { data: typed<string>() } } })
 
 export interface Services {
   charge(order: string): Promise<void>

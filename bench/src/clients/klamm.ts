@@ -9,7 +9,7 @@ import { partitions } from './load.ts'
 const { Kafka }: typeof Client = createRequire(`${installationOf('klamm')}/`)('klamm')
 
 export function contestant(brokers: readonly string[]): Contestant {
-  const kafka = new Kafka({ brokers, defaults: '0.8' })
+  const kafka = new Kafka({ brokers })
   return {
     async sender(compression) {
       const producer = kafka.producer({ compression })

@@ -7,7 +7,6 @@ import { isBuggy } from './variant.ts'
 export async function startRenewals(kafka: Kafka, charge: (key?: string) => void) {
   const producer = kafka.producer()
   const renewals = defineQueue('renewals', {
-    defaults: '0.8',
     client: kafka,
     backoff: false,
     jobs: { renew: { data: typed<string>() } },

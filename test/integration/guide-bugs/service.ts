@@ -32,7 +32,7 @@ export const db = {
 /** In place of a `console.log` that stands for a result. */
 export const record = (text: string) => db.query('INSERT INTO results VALUES ($1)', [text])
 
-export const kafka = new Kafka({ brokers: `${process.env.KAFKA_BROKERS}`, defaults: '0.8' })
+export const kafka = new Kafka({ brokers: `${process.env.KAFKA_BROKERS}` })
 
 export async function runToEnd(consumer: Consumer, options: RunOptions<Buffer, Buffer>) {
   process.once('SIGTERM', () => void consumer.close().catch(() => {}))

@@ -11,7 +11,7 @@ const [topic, groupId, partitionCount] = ['orders', 'billing', 6]
 test('a group moves from KafkaJS one instance at a time, and skips no message', async () => {
   await using cluster = await testCluster({ zones: 1, durability: 'memory' })
   await using stack = new AsyncDisposableStack()
-  const kafka = cluster.client({ defaults: '0.8' })
+  const kafka = cluster.client()
   const [admin, producer] = [stack.use(kafka.admin()), stack.use(kafka.producer())]
   await admin.createTopics({ topics: [{ topic, numPartitions: partitionCount }] })
   const offsets = Array.from({ length: partitionCount }, (): number[] => [])

@@ -53,149 +53,25 @@ async function production(): Promise<object> {
   }
 }
 
-test.each([
-  ['a script', 'await sleep(500)', {}],
-  [
-    'a script that looks for a free port',
-    `const s = listen(); await once(s, 'listening'); s.close(); await sleep(200)`,
-    {},
-  ],
-  ['a build', 'listen().unref(); await sleep(200)', { NEXT_PHASE: 'phase-production-build' }],
-  ['a one-off process', 'listen().unref(); await sleep(200)', { DYNO: 'run.1' }],
-])('%s does not join', async (_name, program, env) => {
-  const cwd = project()
-  expect((await run(cwd, program, { ...(await production()), ...env })).stderr).toBe('')
-  expect(existsSync(join(cwd, 'data'))).toBe(false)
-})
-
-test.each([`{ zone: 'b' }`, `{ dataDirectory: 'other' }`])(
-  'a server joins without a call, and definitions use a later startBroker(%s)',
-  async options => {
-    const program = `const server = listen()
-      await once(process.stdin, 'data')
-      const broker = await (await import('klamm')).startBroker(${options})
-      await mail.add('send')
-      console.log(broker === await defaultBroker(), await broker.client().listQueues())
-      server.close()
-      await broker.close()`
-    const env = await production()
-    const server = run(project(), program, env)
-    await server.prints('no cluster was found')
-    await run(project(), `await mail.add('send')`, {
-      ...env,
-      KLAMM_BROKER_DATA_DIRECTORY: '',
-      KLAMM_BROKER_EXPECT: '',
-    })
-    await server.prints('it is EMPTY')
-    await server.prints('registered')
-    server.child.stdin?.end('go')
-    const { stdout, stderr } = await server
-    expect(stdout).toBe("true [ 'mail' ]\n")
-    expect(stderr.match(/it is EMPTY/g)).toHaveLength(1)
-  },
-)
-
-test.each(['join', 'voters'])(
-  'with %s, servers form a cluster only at the first use',
-  async how => {
-    const port = await freePorts(2)
-    const [a, b] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`]
-    const program = `listen()
-    await once(process.stdin, 'data')
-    await mail.add('send')
-    console.log('job added')`
-    const servers = [a, b].map((address, id) =>
-      run(project(), program, {
-        KLAMM_BROKER_DATA_DIRECTORY: 'data',
-        KLAMM_BROKER_PEERS_LISTEN: address,
-        ...(how === 'join'
-          ? { KLAMM_BROKER_JOIN: `${a},${b}`, KLAMM_BROKER_EXPECT: '2' }
-          : {
-              KLAMM_BROKER_VOTERS: `0@${a},1@${b}`,
-              KLAMM_BROKER_ID: `${id}`,
-              KLAMM_BROKER_CLUSTER: 'MkU3OEVBNTcwNTJENDM2Qg',
-            }),
-      }),
-    )
-    for (const server of servers) await server.prints('no cluster was found')
-    servers[1]?.child.stdin?.end('go')
-    await servers[1]?.prints('job added')
-  },
-)
-
-test.each([
-  ['that has listened', `listen(); await once(process.stdin, 'data')`, 'data'],
-  ['with another directory', `listen(); await once(process.stdin, 'data')`, 'other'],
-  ['that has not listened', '', 'data'],
-])('an unused owner yields to startBroker in a process %s', async (_name, before, directory) => {
-  const [cwd, env] = [project(), await production()]
-  const start = `const address = process.env.KLAMM_BROKER_JOIN
-    const peers = { listen: address, advertise: address.replace('127.0.0.1', 'localhost') }
-    await (await import('klamm')).startBroker({ peers, dataDirectory: '${directory}' })
-    await mail.add('send')
-    console.log('waiting:', (await mail.getJobCounts()).waiting)`
-  const owner = run(cwd, `listen(); await once(process.stdin, 'data'); ${start}`, env)
-  await owner.prints('no cluster was found')
-  const other = run(cwd, `${before}; ${start}`, env)
-  if (before !== '') await other.prints('using the broker of another process')
-  other.child.stdin?.end('go')
-  await other.prints('it is EMPTY')
-  await other.prints('waiting: 1')
-  owner.child.stdin?.end('go')
-  await owner.prints('waiting: 2')
-})
-
-test('an owner that has yielded to a short script takes the broker back', async () => {
-  const [cwd, env] = [project(), await production()]
-  const owner = run(cwd, 'listen()', env)
-  await owner.prints('no cluster was found')
-  const script = `const broker = await (await import('klamm')).startBroker()
-    await mail.add('send')
-    await broker.close({ leave: true })`
-  expect((await run(cwd, script, env)).stderr).toContain('this host takes it over')
-  await owner.prints('taking over the broker')
-})
-
-test('a closing process does not replace the broker that an unused one has taken over', async () => {
-  const [cwd, env] = [project(), await production()]
-  const start = `const broker = await (await import('klamm')).startBroker()`
-  const owner = run(cwd, start, env)
-  await owner.prints('registered')
-  const unused = run(cwd, 'listen()', env)
-  const program = `${start}
-    const queue = await broker.client().queue('slow')
-    await queue.add('job', 1)
-    await new Promise(started => queue.worker(() => new Promise(() => started())))
-    broker.close()
-    console.log('close called')`
-  const closing = run(cwd, program, env)
-  await unused.prints('using the broker of another process')
-  await closing.prints('close called')
-  closing.child.kill('SIGSTOP')
-  owner.child.kill('SIGKILL')
-  await unused.prints('registered').finally(() => closing.child.kill('SIGCONT'))
-  await closing.prints(`"pid":${unused.child.pid},`)
-  closing.child.kill('SIGKILL')
-  unused.child.kill('SIGKILL')
-  expect((await unused.catch(error => error)).stderr).not.toContain('restarts the broker')
-})
-
-test('an unused member leaves when another process of its host names another directory', async () => {
-  const [cwd, cluster] = [project(), await production()]
-  await run(project(), 'listen(); await defaultBroker()', cluster).prints('registered')
-  const env = { ...cluster, KLAMM_BROKER_PEERS_LISTEN: `127.0.0.1:${await freePorts(1)}` }
-  const owner = run(cwd, 'listen()', env)
-  await owner.prints('registered')
-  const program = `listen(); await once(process.stdin, 'data')
-    const broker = await (await import('klamm')).startBroker({ dataDirectory: 'other' })
-    await broker.ready()
-    const { brokers } = await broker.client().admin().describeCluster({ includeFenced: true })
-    console.log('members:', brokers.length)
-    process.exit()`
-  const other = run(cwd, program, env)
-  await other.prints('using the broker of another process')
-  other.child.stdin?.end('go')
-  expect((await other).stdout).toBe('members: 2\n')
+test('a server that has not started its broker does not join, and logs an error', async () => {
+  const start = async (program: string, variables = {}) => {
+    const cwd = project()
+    const env = { ...(await production()), KLAMM_BROKER_LOG_LEVEL: 'error', ...variables }
+    const { stderr } = await run(cwd, `listen().unref(); ${program}; await sleep(11_000)`, env)
+    return [existsSync(join(cwd, 'data')), stderr]
+  }
+  const [server, ...others] = await Promise.all([
+    start(''),
+    start('await defaultBroker()'),
+    start('', { NEXT_PHASE: 'phase-production-build' }),
+    start('', { DYNO: 'run.1' }),
+  ])
+  expect(server).toEqual([false, expect.stringMatching(/"level":"error".*LOSE ALL JOBS/)])
+  expect(others).toEqual([
+    [true, ''],
+    [false, ''],
+    [false, ''],
+  ])
 })
 
 test('code can forbid the development directory', async () => {

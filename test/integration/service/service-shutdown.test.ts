@@ -24,7 +24,6 @@ const head = `import fs from 'node:fs'
   const terminate = () => process.kill(process.pid, 'SIGTERM')\n`
 
 const onDisk = { KLAMM_BROKER_DATA_DIRECTORY: 'data' }
-const withDefaults = { ...onDisk, KLAMM_BROKER_DEFAULTS: '0.7' }
 const backupIn = (path: string) => ({
   KLAMM_BROKER_BACKUP: `file://${path}`,
   KLAMM_BROKER_BACKUP_RESTORE_IF_EMPTY: 'true',
@@ -44,7 +43,7 @@ async function run(program: string, env: Record<string, string>) {
 test.each(['server', `'all'`, '() => server.close()'])(
   'with server: %s, a request and a job end before the resources close',
   async given => {
-    const program = `const broker = await defaultBroker({ defaults: '0.7' })
+    const program = `const broker = await defaultBroker()
       broker.closeOnSignal({ server: ${given}, timeoutMs: 120_000, async resources() {
         await mail.worker({ send: () => say('a job without its database') }, { name: 'late' })
         say('resources', (await mail.getJobCounts()).waiting)
@@ -79,47 +78,67 @@ test('probes are answered without a cluster, and a signal then exits with 0', as
     const paths = ['/livez?a', '/readyz', '/startupz/', '/users/livez']
     Promise.all(paths.map(request)).then(all => say(all.join())).then(terminate)
     await mail.worker({ send() {} })`
-  const env = { ...withDefaults, KLAMM_BROKER_JOIN: `127.0.0.1:${await freePorts(1)}` }
+  const env = { ...onDisk, KLAMM_BROKER_JOIN: `127.0.0.1:${await freePorts(1)}` }
   expect(await run(program, env)).toMatchObject({ end: 0, lines: ['200,503,503,418'] })
 })
 
 test.each([
-  ['with closeOnSignal', '(await defaultBroker()).closeOnSignal()', 143],
-  ['without closeOnSignal', '', 'SIGTERM'],
-  [
-    'inline',
-    `(await (await import('klamm')).startBroker({ mode: 'inline' })).closeOnSignal()`,
-    143,
-  ],
-])('%s, a framework that sends the signal again loses no job', async (_, start, end) => {
+  ['with closeOnSignal', '(await defaultBroker()).closeOnSignal()', 0],
+  ['without closeOnSignal', '', 143],
+  ['with startBroker alone', `await (await import('klamm')).startBroker()`, 143],
+  ['inline', `(await (await import('klamm')).startBroker({ mode: 'inline' })).closeOnSignal()`, 0],
+])('%s, a framework that sends the signal again cuts no job short', async (_, start, end) => {
   const env = { ...onDisk, ...backupIn(temporaryDirectory()) }
   const program = `;${start}
     process.on('SIGTERM', async function hook() {
       await sleep(400)
       process.off('SIGTERM', hook)
       terminate()
+      await sleep(200)
+      events.emit('repeated')
     })
     await mail.add('send', undefined, { jobId: 'last' })
-    await mail.worker({ send: () => new Promise(terminate) })`
-  const stderr = expect.stringContaining('"cutOff":["jobs"]')
-  expect(await run(program, env)).toMatchObject({ end, stderr })
-  expect((await run(`say((await mail.getJob('last')).id)`, env)).lines).toEqual(['last'])
+    await mail.worker({ async send() {
+      terminate()
+      await once(events, 'repeated')
+    } })`
+  expect(await run(program, env)).toMatchObject({ end })
+  expect((await run(`say((await mail.getJob('last')).state)`, env)).lines).toEqual(['completed'])
 })
 
-test('with defaults, an exit that leaves data behind has the code 75', async () => {
+test('with handleSignals: false, startBroker leaves signals to the application', async () => {
+  const program = `const { startBroker } = await import('klamm')
+    const broker = await startBroker({ handleSignals: false })
+    say(process.listenerCount('SIGTERM') + process.listenerCount('SIGINT'))
+    await broker.close()`
+  expect(await run(program, onDisk)).toMatchObject({ end: 0, lines: ['0'] })
+})
+
+test('any value of defaults is accepted', async () => {
+  const program = `const { Kafka } = await import('klamm')
+    await defaultBroker({ defaults: '0.9' })
+    new Kafka({ brokers: '127.0.0.1:1', defaults: '0.9', logger: console })
+    say((await defineQueue('a', { defaults: '0.9', jobs: { b: {} } }).add('b')).name)`
+  const env = { ...onDisk, KLAMM_BROKER_DEFAULTS: '0.9' }
+  const { end, lines, stderr } = await run(program, env)
+  expect({ end, lines }, stderr).toEqual({ end: 0, lines: ['b'] })
+  expect(stderr).not.toMatch(/DEFAULTS|defaults is/)
+})
+
+test('an exit that leaves data behind has the code 75', async () => {
   const path = join(temporaryDirectory(), 'backup')
   const program = `await mail.add('send')
     fs.renameSync('${path}', '${path}-away')
     fs.writeFileSync('${path}', '')
     process.exit(0)`
-  expect(await run(program, { ...withDefaults, ...backupIn(path) })).toMatchObject({ end: 75 })
+  expect(await run(program, { ...onDisk, ...backupIn(path) })).toMatchObject({ end: 75 })
 })
 
 test('late options apply: a worker whose directory is gone exits, and logs why', async () => {
   const program = `await mail.worker({ send() {} })
     const error = (...args) => say(JSON.stringify(args))
     const logger = { debug() {}, info() {}, warn() {}, error }
-    const broker = await defaultBroker({ defaults: '0.7', logger })
+    const broker = await defaultBroker({ logger })
     fs.renameSync('data', 'gone')
     await broker.health()`
   const { end, lines } = await run(program, onDisk)
@@ -130,18 +149,11 @@ test('late options apply: a worker whose directory is gone exits, and logs why',
 test.each([
   [{ NODE_ENV: 'test' }, 'a test must not use'],
   [{ KLAMM_BROKER_DATA_DIRECTORY: '' }, 'KLAMM_BROKER_DATA_DIRECTORY is empty'],
-  [{ ...withDefaults, KLAMM_BROKER_DEFAULTS: '0.6' }, "DEFAULTS must be the string '0.7'"],
-])("a definition's defaults refuse %o", async (env, message) => {
-  const program = `await defineQueue('a', { defaults: '0.7', jobs: { b: {} } }).add('b')`
+])('a definition refuses %o', async (env, message) => {
+  const program = `await defineQueue('a', { jobs: { b: {} } }).add('b')`
   const { stderr, cwd } = await run(program, env)
   expect(stderr).toContain(message)
   expect(existsSync(join(cwd, '.klamm-dev'))).toBe(false)
-})
-
-test('with defaults, listening starts no broker', async () => {
-  const env = { ...withDefaults, KLAMM_BROKER_JOIN: `127.0.0.1:${await freePorts(1)}` }
-  const { end, cwd } = await run('await listen(() => {}); await sleep(200); server.close()', env)
-  expect([end, existsSync(join(cwd, 'data'))]).toEqual([0, false])
 })
 
 test('a worker that starts after the signal does not crash the shutdown', async () => {
@@ -152,7 +164,7 @@ test('a worker that starts after the signal does not crash the shutdown', async 
     await once(events, 'closed')
     const work = () => mail.worker({ send() {} })
     await Promise.all([work(), sleep(1).then(work)])`
-  const { end, stderr } = await run(program, withDefaults)
+  const { end, stderr } = await run(program, onDisk)
   expect(end, stderr).toBe(0)
 })
 
@@ -169,7 +181,7 @@ test('an instance is ready only once its application has started, and not after 
     await report()
     say((await broker.metrics()).includes('code="application_not_started"'))
     await broker.readyAfter().catch(it => say(it.name))`
-  const { lines, stderr } = await run(program, withDefaults)
+  const { lines, stderr } = await run(program, onDisk)
   expect(lines, stderr).toEqual([
     '200 503 503 the application is still starting',
     'result',
@@ -182,7 +194,7 @@ test('an instance is ready only once its application has started, and not after 
 })
 
 test('a WebSocket gets the last message of a job, and does not delay the exit', async () => {
-  const program = `const broker = await defaultBroker({ defaults: '0.8' })
+  const program = `const broker = await defaultBroker()
     broker.closeOnSignal({ server, timeoutMs: 3_600_000, resources: () => closed })
     await listen(() => {})
     const client = (await import('node:net')).connect(server.address().port, '127.0.0.1')

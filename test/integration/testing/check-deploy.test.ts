@@ -25,7 +25,7 @@ afterAll(() => cluster.close())
 type Handler = (job: { log(text: string): unknown }, context: DefinedContext) => unknown
 const data = z.object({ to: z.string() })
 const define = (name: string, options: object = {}, job: object = {}) =>
-  defineQueue(name, { defaults: '0.7', client: kafka, jobs: { a: { data, ...job } }, ...options })
+  defineQueue(name, { client: kafka, jobs: { a: { data, ...job } }, ...options })
 const effect = vi.fn(() => ({ at: new Date(0) }))
 const charging =
   (name: string): Handler =>
@@ -202,7 +202,7 @@ test('the state of each key must fit its schema', async () => {
 
 test('a lost handler of an event fails the check, unless skip lists it', async () => {
   const events = { placed: z.date(), refunded: z.date(), viewed: z.date() }
-  const topic = defineTopic('shop', { defaults: '0.7', client: kafka, partitions: 1, events })
+  const topic = defineTopic('shop', { client: kafka, partitions: 1, events })
   const both = { placed: effect, refunded: effect }
   await (await topic.subscribe('billing', both)).close()
   for (const name of ['refunded', 'viewed', 'refunded', 'placed'] as const)

@@ -9,10 +9,9 @@ import { emptyDatabase, postgres, type Sql } from './database.ts'
 
 const ids = [1, 2, 3, 4, 5, 6]
 const jobs = defineQueue('billing', {
-  defaults: '0.7',
   jobs: { charge: { data: typed<number>() } },
 })
-const events = defineTopic('shop', { defaults: '0.7', events: { placed: typed<number>() } })
+const events = defineTopic('shop', { events: { placed: typed<number>() } })
 
 interface Program {
   readonly input: keyof typeof inputs

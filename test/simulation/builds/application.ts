@@ -33,7 +33,6 @@ export function definitionsOf(build: Build, client: Kafka) {
     tick: { data: z.unknown() },
   }
   const queue = defineQueue(queueName, {
-    defaults: '0.7',
     client,
     jobs,
     attempts: 5,
@@ -43,7 +42,6 @@ export function definitionsOf(build: Build, client: Kafka) {
     removedSteps: build.removedSteps,
   })
   const topic = defineTopic(topicName, {
-    defaults: '0.7',
     client,
     partitions: 2,
     events: each(build.events, data),

@@ -8,7 +8,7 @@ import { checkDeploy } from '../../../packages/testing/src/check-deploy/check-de
 import { filesIn } from '../../chaos/deploys/recipe/manual.ts'
 import { type Code, withBuilds } from '../queue/builds.ts'
 
-const shared = { defaults: '0.8', backoff: { type: 'fixed', delay: 60_000 } }
+const shared = { backoff: { type: 'fixed', delay: 60_000 } }
 const Quote = z.object({ cents: z.number() })
 const AsyncFunction = (async () => {}).constructor as new (
   ...parts: string[]
@@ -36,7 +36,7 @@ test.for([
     })
     await add()
     await stop()
-    const queue = defineQueue('orders', { defaults: '0.8', jobs: { order: {} } })
+    const queue = defineQueue('orders', { jobs: { order: {} } })
     const changed: Code = step => Promise.resolve(code(step)).then(() => rest(step))
     const handler = (_: unknown, { step }: { step: Steps }) => changed(step)
     const check = checkDeploy([[queue, handler]], { against: world.client() })

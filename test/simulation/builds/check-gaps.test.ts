@@ -13,10 +13,10 @@ import {
 import type { DeployBuild } from '../../../packages/testing/src/check-deploy/types.ts'
 import { type Code, withBuilds } from '../queue/builds.ts'
 
-const shared = { defaults: '0.7', jobs: { order: { signals: { ok: typed(), yes: typed() } } } }
+const shared = { jobs: { order: { signals: { ok: typed(), yes: typed() } } } }
 
 function buildOf(code: Code, options?: object, name = 'orders'): DeployBuild {
-  const queue = defineQueue(name, { ...shared, defaults: '0.7', ...options })
+  const queue = defineQueue(name, { ...shared, ...options })
   return [[queue, (_: unknown, { step }: { step: Steps }) => code(step)]]
 }
 
@@ -93,7 +93,7 @@ test.for([[], ['nap'], ['nap', 'quote']])(
 test('passed-over events are read for a new handler, also from a sample of the old build', async () => {
   const to = join(temporaryDirectory(), 'sample.jsonl')
   const topicWith = (events: object, options?: object) =>
-    defineTopic('shop', { defaults: '0.7', events: { placed: z.number(), ...events }, ...options })
+    defineTopic('shop', { events: { placed: z.number(), ...events }, ...options })
   const build = (refunded: z.ZodType): DeployBuild => [[topicWith({ refunded }), { billing() {} }]]
   await withBuilds({}, async ({ world, rest }) => {
     const [against, old] = [world.client(), topicWith({}, { client: world.client() })]

@@ -20,7 +20,7 @@ test.each([
   await site.run(async () => {
     const { kafka } = await site.start()
     await (await kafka.queue('mail')).add('a', 1)
-    const queue = defineQueue('mail', { defaults: '0.7', jobs: { a: {} } })
+    const queue = defineQueue('mail', { jobs: { a: {} } })
     const check = checkDeploy([[queue, () => {}]], { against: kafka })
     expect(await check.then(({ text }) => text, String)).toMatch(expected)
   })

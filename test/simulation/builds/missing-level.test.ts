@@ -11,7 +11,7 @@ test('jobs, events and schedulers wait through a restart, and health names them'
     const seen = new Set<string>()
     const start = async (earlier?: string) => {
       const { kafka: client, node } = await site.start()
-      const common = { client, defaults: '0.7' } as const
+      const common = { client } as const
       const orders = defineTopic('orders', { ...common, events: { placed: typed<string>() } })
       const schedulers = { nightly: { job: 'tick', every: '10s' } } as const
       const mail = defineQueue('mail', {

@@ -16,7 +16,7 @@ test.for(['result', 'signal'])('a saga is held for a %s that its build cannot re
   onSite(async site => {
     const seen: string[] = []
     const build = async (isNew: boolean) => {
-      const common = { client: (await site.start()).kafka, defaults: '0.7', attempts: 1 } as const
+      const common = { client: (await site.start()).kafka, attempts: 1 } as const
       const labels = defineQueue('labels', {
         ...common,
         jobs: { print: { result: isNew ? z.any() : z.number() } },
@@ -52,7 +52,7 @@ test('a rejected job waits from the moment of the upgrade, and explain says why'
   await onSite(async site => {
     const { kafka: client } = await site.start()
     const jobs = { send: { data: z.number() } }
-    await defineQueue('mail', { client, defaults: '0.7', jobs }).worker(() => {})
+    await defineQueue('mail', { client, jobs }).worker(() => {})
     const queue = await site.operator()
     await raiseLevel(client, 8)
     await queue.add('send', 'text')

@@ -10,8 +10,8 @@ const events = { placed: typed<number>() }
 
 async function service(site: Site, options: { defaults?: '0.7'; sendTimeout?: '2s' | false } = {}) {
   const { kafka: client, lines } = await site.start()
-  const mail = defineQueue('mail', { defaults: '0.8', client, jobs, ...options })
-  const orders = defineTopic('orders', { defaults: '0.8', client, events, ...options })
+  const mail = defineQueue('mail', { client, jobs, ...options })
+  const orders = defineTopic('orders', { client, events, ...options })
   const callAll = (): Promise<unknown>[] => [
     mail.add('send'),
     mail.jobs.send.add(),

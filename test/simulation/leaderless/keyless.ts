@@ -101,7 +101,7 @@ export async function runWithoutLeader(seed: number): Promise<void> {
   const random = seededRandom(seed)
   const env = world.node('app').start()
   const { clock } = env
-  const kafka = new Kafka({ brokers, env, defaults: '0.8' })
+  const kafka = new Kafka({ brokers, env })
   const [allowKeylessReordering, isAwaited] = [seed % 2 === 0, seed % 3 === 1]
   const producer = kafka.producer({ allowKeylessReordering, batchBytes: random.pick([150, 1e6]) })
   const writer = new Writer(producer, random)

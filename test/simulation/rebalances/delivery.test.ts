@@ -99,7 +99,7 @@ test('a busy partition gets the buffer of 199 idle ones', () =>
 test.each([undefined, 1_000_000])('with defaults 0.8, fetches grow unless limited: %s', limit =>
   scene(1, async ({ world, send }) => {
     await send(0, 700, 10_000)
-    const client = world.client({ defaults: '0.8' })
+    const client = world.client()
     const consumer = client.consumer({ ...base, maxBytesPerPartition: limit })
     using fetched = vi.spyOn(FetchPartition.prototype, 'fetched')
     void consumer.run({ eachBatch: () => {} })
@@ -121,7 +121,7 @@ test('blocked partitions that have borrowed leave buffer for the last one', () =
 
 test('with defaults 0.8, keyless messages are spread, and added partitions are found', () =>
   scene(3, async ({ kafka, world, sleep }) => {
-    const client = world.client({ defaults: '0.8' })
+    const client = world.client()
     const [producer, consumer, counts] = [
       client.producer(),
       client.consumer(base),

@@ -188,7 +188,7 @@ test('invalid options whose names 0.7.0 ignored cause only warnings', () =>
 
 test('with defaults 0.8, invalid options are refused', () =>
   scene(1, async ({ world }) => {
-    const kafka = world.client({ defaults: '0.8' })
+    const kafka = world.client()
     expect(() => kafka.consumer({ ...base, onPartitionsLost: 1 as never })).toThrow('a function')
     expect(() => kafka.consumer(base).batches({ size: 0 })).toThrow('size must')
     expect(() => kafka.consumer(base).batches({ maxWait: 5 })).toThrow('together with maxWait')

@@ -224,7 +224,7 @@ describe.each(['classic', 'consumer'] as const)('with the %s protocol', groupPro
       const first = kafka.consumer(options)
       void first.run({ eachMessage: () => {} })
       await first.caughtUp()
-      const [second, eachMessage] = [world.client({ defaults: '0.8' }).consumer(options), vi.fn()]
+      const [second, eachMessage] = [world.client().consumer(options), vi.fn()]
       void second.run({ eachMessage })
       for (const partition of [0, 1]) second.seek({ topic: 't', partition, offset: 0 })
       await sleep(25_000)

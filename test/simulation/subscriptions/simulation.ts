@@ -123,7 +123,7 @@ class Run {
         const events: Record<string, z.ZodNumber> = Object.fromEntries(
           handled.map(name => [name, schema]),
         )
-        const orders = defineTopic(topic, { client, events, defaults: '0.7', create: false })
+        const orders = defineTopic(topic, { client, events, create: false })
         await persistently(process.clock, async () => {
           const worker = await orders.subscribe('audit', handle, { ...settings, concurrency: 8 })
           return worker.on('error', () => {})

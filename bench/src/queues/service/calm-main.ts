@@ -48,7 +48,6 @@ if (!values['default-young-generation']) {
 }
 await using service = await Service.of(klamm)
 await service.start(firstInstances, {
-  defaults: '0.7',
   backup: { url: pathToFileURL(join(service.site.directory, 'backup')).href, retentionMs: keepMs },
   config: { 'log.retention.check.interval.ms': keepMs / 4, 'log.roll.ms': keepMs },
 })

@@ -13,7 +13,7 @@ export interface CalmWork {
 const text = 'x'.repeat(300)
 
 export async function calmWork(client: Kafka, keepMs: number): Promise<CalmWork> {
-  const common = { client, defaults: '0.7' } as const
+  const common = { client } as const
   const kept = { history: { age: keepMs }, deadLetterRetention: keepMs }
   const data = typed<string>()
   const mail = defineQueue('mail', { ...common, ...kept, jobs: { send: { data } } })

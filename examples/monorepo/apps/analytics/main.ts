@@ -4,7 +4,7 @@ import { defaultBroker } from 'klamm'
 import { startRatings } from './ratings.ts'
 
 const allowDevelopmentDirectory = process.env.NODE_ENV === 'development'
-const broker = await defaultBroker({ defaults: '0.8', allowDevelopmentDirectory })
+const broker = await defaultBroker({ allowDevelopmentDirectory })
 broker.closeOnSignal()
 
 await startRatings(console.log)

@@ -36,7 +36,7 @@ app.post('/reviews', async (request, reply) => {
 })
 
 const allowDevelopmentDirectory = process.env.NODE_ENV === 'development'
-const broker = await defaultBroker({ defaults: '0.8', allowDevelopmentDirectory })
+const broker = await defaultBroker({ allowDevelopmentDirectory })
 app.addHook('onRequest', (request, reply, done) => broker.probes(request.raw, reply.raw, done))
 broker.closeOnSignal({ server: app.server, resources: () => app.close() })
 

@@ -4,6 +4,6 @@ export async function register(): Promise<void> {
   if (process.env.NEXT_RUNTIME !== 'nodejs') return
   const { defaultBroker } = await import('klamm')
   const allowDevelopmentDirectory = process.env.NODE_ENV === 'development'
-  const broker = await defaultBroker({ defaults: '0.8', allowDevelopmentDirectory })
+  const broker = await defaultBroker({ allowDevelopmentDirectory })
   broker.closeOnSignal({ server: 'all' })
 }

@@ -5,7 +5,7 @@ import { startWorkers } from './handlers.ts'
 import { logger } from './logging.ts'
 
 const allowDevelopmentDirectory = process.env.NODE_ENV === 'development'
-const broker = await defaultBroker({ defaults: '0.8', allowDevelopmentDirectory })
+const broker = await defaultBroker({ allowDevelopmentDirectory })
 broker.closeOnSignal()
 
 // At the first start of a cluster, this waits for the other instances.

@@ -17,7 +17,6 @@ export const Review = z.object({
 })
 
 export const mail = defineQueue('mail', {
-  defaults: '0.8',
   attempts: 3,
   jobs: {
     welcome: { data: Signup, result: z.string() },
@@ -27,12 +26,10 @@ export const mail = defineQueue('mail', {
 })
 
 export const orders = defineQueue('orders', {
-  defaults: '0.8',
   jobs: { checkout: { data: Order, signals: { paid: Payment }, result: z.string() } },
 })
 
 export const reviews = defineTopic('reviews', {
-  defaults: '0.8',
   events: { posted: Review },
   retention: '30d',
 })

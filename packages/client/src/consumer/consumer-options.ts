@@ -94,8 +94,8 @@ export interface ConsumerOptions<K = Buffer, V = Buffer>
   /** Memory limit for prefetched records across all partitions, in bytes. Default: 32 MiB. */
   readonly maxBufferedBytes?: number | undefined
   /**
-   * Bytes requested per partition per fetch. Up to twice as many are buffered. Default: 1 MiB, which
-   * doubles up to 8 MiB while the handler waits for messages.
+   * Bytes requested per partition per fetch. Up to twice as many are buffered. Default: 1 MiB,
+   * which doubles up to 8 MiB while the handler waits for messages.
    */
   readonly maxBytesPerPartition?: number | undefined
   /** The broker waits up to `maxWaitMs` for this many bytes before it responds. Default: 1. */

@@ -130,7 +130,7 @@ test('retries a hung InitProducerId on another broker after a third of the reque
 test('requests the metadata of each new topic once, without the known topics', async () => {
   const names = Array.from({ length: 20 }, (_, i) => `t${i}`)
   await using fake = new FakeCluster({ topics: Object.fromEntries(names.map(name => [name, 1])) })
-  const producer = producerOf(fake)
+  const producer = new Kafka(fake.options({ metadataMaxAgeMs: 300_000 })).producer()
   for (const topic of names) await fake.settle(producer.send({ topic, messages: numbered(1) }))
   await fake.run(1_000)
   const asked = fake.requests(Metadata).map(({ request }) => request.topics?.map(t => t.name))

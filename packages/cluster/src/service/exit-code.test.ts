@@ -34,14 +34,14 @@ test('a cluster of one closes with 0', async () => {
   expect(await exitCodeOfClose()).toBe(0)
 })
 
-test('a hand-over that was due and did not happen sets 1', async () => {
+test('a hand-over that was due and did not happen sets 75', async () => {
   using _ = vi.spyOn(HostBroker.prototype, 'onHandOverDue').mockImplementation(tell => tell(true))
-  expect(await exitCodeOfClose()).toBe(1)
+  expect(await exitCodeOfClose()).toBe(75)
 })
 
 test.each([
   ['goes on', true, 0],
-  ['begins to close during the hand-over', false, 1],
+  ['begins to close during the hand-over', false, 75],
 ])('data left behind, while another process of the host %s', async (_, goesOn, code) => {
   using isNeeded = vi.spyOn(OwnerServer.prototype, 'isNeeded', 'get').mockReturnValue(true)
   const { stop } = HostBroker.prototype
@@ -56,7 +56,7 @@ test.each([
   expect(await exitCodeOfClose()).toBe(code)
 })
 
-test('a single instance that closes between a crash of its broker and the restart sets 1', async () => {
+test('a single instance that closes between a crash of its broker and the restart sets 75', async () => {
   const path = temporaryDirectory()
   const { promise, resolve: crash } = Promise.withResolvers<Error>()
   using _ = vi.spyOn(HostBroker.prototype, 'failure', 'get').mockReturnValue(promise)
@@ -70,5 +70,5 @@ test('a single instance that closes between a crash of its broker and the restar
     crash(new Error('a bug'))
     await crashed.promise
   })
-  expect(code).toBe(1)
+  expect(code).toBe(75)
 })

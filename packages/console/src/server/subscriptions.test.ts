@@ -100,7 +100,7 @@ test('a job lists all jobs that it has enqueued, and marks those that were not l
 test('the overview has each warning of a queue, also beside a more urgent finding', async () => {
   const client = cluster.client()
   const jobs = { send: { data: z.number() } }
-  await defineQueue('mail', { client, jobs, defaults: '0.7' }).worker({ send() {} })
+  await defineQueue('mail', { client, jobs }).worker({ send() {} })
   const plain = await cluster.client().queue('mail')
   const finding = async () =>
     (await web.get<Attention>('/attention')).queues.items.find(({ name }) => name === 'mail')

@@ -183,7 +183,6 @@ test.each([
   ['klamm_broker_expect', 'EXPECT'],
   ['KLAM_BROKER_DATA_DIRECTORY', 'DATA_DIRECTORY'],
   ['KLAMM_BACKUP', 'BACKUP'],
-  ['KLAMM_DEFAULTS', 'DEFAULTS'],
   ['KLAMM_JOIN_FILE', 'JOIN_FILE'],
   ['KLAMM_CONFIG_LOG_RETENTION_HOURS', 'CONFIG_LOG_RETENTION_HOURS'],
 ])('%s gets a warning with the right name', (name, rest) => {

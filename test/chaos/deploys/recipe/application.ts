@@ -34,7 +34,7 @@ export const db = {
   },
 }
 
-export const mail = defineQueue('mail', { defaults: '0.8', jobs: { welcome: { data: typed() } } })
+export const mail = defineQueue('mail', { jobs: { welcome: { data: typed() } } })
 
 export async function send({ name, kind, on }) {
   const run = [name, INSTANCE, crypto.randomUUID()].join('/')

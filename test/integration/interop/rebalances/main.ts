@@ -18,7 +18,7 @@ import { demand } from '../../../simulation/violation.ts'
 
 const [brokers = '', home] = [process.argv[2], process.env.KAFKA_HOME]
 if (brokers === '' || home === undefined) throw new Error('pass HOST:PORT, and set KAFKA_HOME')
-const kafka = new Kafka({ brokers, defaults: '0.8' })
+const kafka = new Kafka({ brokers })
 const source = fileURLToPath(new URL('GroupMembers.java', import.meta.url))
 const java = spawn('java', ['-cp', `${home}/libs/*`, '-XX:TieredStopAtLevel=1', source, brokers])
 java.stderr.pipe(process.stderr)

@@ -11,7 +11,7 @@ const added = early.add('second copy', {})
 
 async function main() {
   const broker = process.argv.includes('own-broker')
-    ? await require('klamm').startBroker({ dataDirectory: 'own', defaults: '0.7' })
+    ? await require('klamm').startBroker({ dataDirectory: 'own' })
     : undefined
   await added
   for (const name of ['process', 'thread']) {

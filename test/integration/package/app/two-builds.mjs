@@ -4,7 +4,7 @@ import { Kafka } from 'klamm'
 import { defineQueue, defineTopic, typed } from 'klamm/queue'
 
 const [role, build, broker] = process.argv.slice(2)
-const common = { defaults: '0.7', client: new Kafka({ brokers: [broker] }) }
+const common = { client: new Kafka({ brokers: [broker] }) }
 const isOld = build === 'old'
 const names = isOld ? ['placed'] : ['placed', 'refunded']
 const each = value => Object.fromEntries(names.map(name => [name, value]))

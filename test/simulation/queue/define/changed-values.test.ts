@@ -97,7 +97,7 @@ test(
   'instances are stored as plain data, and each step gets its context',
   onStore(async client => {
     const data = z.object({ to: z.string(), n: z.number().default(1) })
-    const mail = defineQueue('mail', { client, defaults: '0.7', jobs: { send: { data } } })
+    const mail = defineQueue('mail', { client, jobs: { send: { data } } })
     const result = Object.assign(new pg.Result('', pg.types), {
       rows: [{ at }],
       _parsers: [String],
@@ -175,7 +175,7 @@ test.for([z, z3 as unknown as typeof z])('a check beside defaults runs once (%#)
 test.for([
   [{}, at.toJSON()],
   [{ output: typed<unknown>() }, at.toJSON()],
-  [{ output: typed<unknown>(), defaults: '0.7' }, at],
+  [{ output: typed<unknown>() }, at],
 ] as const)('readOutput gets the values that were written (%#)', async ([options, date]) => {
   const values = [new Set([1]), id, { a: new Map([[at, Uint8Array.of(1)]]) }, null]
   let text = ''

@@ -90,14 +90,20 @@ test('a key maps to its partition even without a leader, and an empty key is has
   expect(new Set(empty).size).toBe(1)
 })
 
-test('keyless records stick to a partition for a fixed number of bytes, then switch', () => {
-  const partitioner = named('murmur2', 1000)
-  const places = Array.from({ length: 60 }, () => partitioner.partition(record(), view(4)))
+test('under load, keyless records stick to a partition for a fixed number of bytes', () => {
+  const [partitioner, loaded] = [named('murmur2', 1000), view(4, { queuedBytes: () => 5_000 })]
+  const places = Array.from({ length: 60 }, () => partitioner.partition(record(), loaded))
   for (let run = 0; run < 6; run++) {
     const of = places.slice(run * 10, run * 10 + 10)
     expect(new Set(of).size).toBe(1)
     if (run > 0) expect(of[0]).not.toBe(places[run * 10 - 1])
   }
+})
+
+test('in light traffic, each keyless record goes to the next partition', () => {
+  const partitioner = named('murmur2')
+  const places = Array.from({ length: 4 }, () => partitioner.partition(record(), view(4)))
+  expect(places.toSorted()).toEqual([0, 1, 2, 3])
 })
 
 test('sticky ignores keys', () => {
