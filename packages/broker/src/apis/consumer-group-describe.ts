@@ -12,14 +12,12 @@ import type {
   DescribedConsumer,
   DescribedConsumerGroup,
 } from '../coordinator/group/core/consumer/types.ts'
-import { consumerGroupsEnabled } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import type { Access } from '../security/authorization/access.ts'
 import { authorizedOperations, operationsNotRequested } from './authorized-operations.ts'
-import { consumerGroupsDisabled } from './consumer-group-heartbeat.ts'
 import type { BrokerServices } from './services.ts'
 
-type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'hasCaughtUp'>
+type Needs = Pick<BrokerServices, 'groups' | 'hasCaughtUp'>
 type GroupResponse = ConsumerGroupDescribeResponse['groups'][number]
 
 export const hiddenTopicsMessage =
@@ -29,14 +27,11 @@ export const consumerGroupDescribe = handler({
   schema: ConsumerGroupDescribe,
   versions: [0, 1],
   async handle(
-    { groups, metadata, hasCaughtUp }: Needs,
+    { groups, hasCaughtUp }: Needs,
     { access, signal },
     request: ConsumerGroupDescribeRequest,
   ): Promise<ConsumerGroupDescribeResponse> {
     if (!hasCaughtUp()) return refused(request, errorCodes.NOT_COORDINATOR)
-    if (!consumerGroupsEnabled(metadata.image)) {
-      return refused(request, errorCodes.UNSUPPORTED_VERSION, consumerGroupsDisabled)
-    }
     const described = await groups.describeConsumerGroups([...new Set(request.groupIds)], signal)
     return {
       throttleTimeMs: 0,

@@ -11,31 +11,23 @@ import {
 } from '@klamm/protocol'
 import { type ConsumerHeartbeatReply, joinEpoch } from '../coordinator/group/core/consumer/types.ts'
 import { compilePattern } from '../coordinator/group/topic-pattern.ts'
-import { consumerGroupsEnabled } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import { owner } from '../security/principal.ts'
 import { hostOf } from '../security/remote-host.ts'
 import type { BrokerServices } from './services.ts'
 
-type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'hasCaughtUp' | 'random'>
-
-export const consumerGroupsDisabled =
-  'group.protocol=consumer needs the feature group.version 1. Run `klamm cluster upgrade` once ' +
-  'all brokers run this release, or use group.protocol=classic.'
+type Needs = Pick<BrokerServices, 'groups' | 'hasCaughtUp' | 'random'>
 
 export const consumerGroupHeartbeat = handler({
   schema: ConsumerGroupHeartbeat,
   versions: [0, 1],
   async handle(
-    { groups, metadata, hasCaughtUp, random }: Needs,
+    { groups, hasCaughtUp, random }: Needs,
     context,
     request: ConsumerGroupHeartbeatRequest,
   ): Promise<ConsumerGroupHeartbeatResponse> {
-    // With stale metadata, the feature would seem disabled and topics would seem deleted.
+    // With stale metadata, topics would seem deleted.
     if (!hasCaughtUp()) return refusedHeartbeat(errorCodes.NOT_COORDINATOR)
-    if (!consumerGroupsEnabled(metadata.image)) {
-      return refusedHeartbeat(errorCodes.UNSUPPORTED_VERSION, consumerGroupsDisabled)
-    }
     const { groupId, memberId, memberEpoch, rebalanceTimeoutMs } = request
     const pattern = request.subscribedTopicRegex ?? undefined
     const compiled = pattern ? compilePattern(pattern) : undefined

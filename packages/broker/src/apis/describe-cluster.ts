@@ -22,7 +22,7 @@ import type { BrokerServices } from './services.ts'
 import { brokerView, controllerFor } from './topic-view.ts'
 
 type Needs = Pick<BrokerServices, 'brokerId' | 'clusterId' | 'metadata' | 'quorumStatus'> &
-  Partial<Pick<BrokerServices, 'notices' | 'levelWaits'>>
+  Partial<Pick<BrokerServices, 'notices'>>
 
 const brokerEndpoints = 1
 const controllerEndpoints = 2
@@ -32,7 +32,7 @@ export const describeCluster = handler({
   versions: [0, 2],
   readsMetadata: true,
   handle(
-    { brokerId, clusterId, metadata, quorumStatus, notices, levelWaits }: Needs,
+    { brokerId, clusterId, metadata, quorumStatus, notices }: Needs,
     { access, listenerName }: RequestContext,
     request: DescribeClusterRequest,
   ): DescribeClusterResponse {
@@ -46,9 +46,6 @@ export const describeCluster = handler({
       return refusal(errorCodes.UNSUPPORTED_ENDPOINT_TYPE, message)
     }
     const { image, controllerId } = metadata
-    const wait = request.klammLevelWait
-    if (wait && image.topics.byName(wait.topic) && access.may('describe', 'topic', wait.topic))
-      levelWaits?.note(wait)
     const brokers: DescribeClusterResponse['brokers'][number][] = []
     for (const id of image.cluster.sortedIds()) {
       const broker = image.cluster.broker(id)

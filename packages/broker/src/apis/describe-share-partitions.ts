@@ -9,7 +9,6 @@ import {
   errorCodes,
   KafkaError,
 } from '@klamm/protocol'
-import { queuesEnabled, shareGroupsEnabled } from '../metadata/index.ts'
 import { type Handler, handler } from '../request/handler.ts'
 import { noOutcomes } from '../share/core/recent-outcomes.ts'
 import { maxDescribedSharePartitions, maxShareIdLength } from '../share/limits.ts'
@@ -20,15 +19,8 @@ export const describeSharePartitions: Handler<ShareNeeds, typeof DescribeSharePa
     schema: DescribeSharePartitions,
     versions: [0, 0],
     async handle(needs: ShareNeeds, { access }, request) {
-      const { hasCaughtUp, metadata, partitions: lookup, shares } = needs
+      const { metadata, partitions: lookup, shares } = needs
       const { groupId } = request
-      if (!queuesEnabled(metadata.image) || !shareGroupsEnabled(metadata.image)) {
-        // A starting broker may not have replayed the feature levels from the metadata log yet, so
-        // it returns a retriable error.
-        const error = hasCaughtUp() ? 'UNSUPPORTED_VERSION' : 'NOT_LEADER_OR_FOLLOWER'
-        const message = 'queues require the features klamm.version 3 and share.version 1'
-        throw new KafkaError(error, message)
-      }
       if (groupId === '' || groupId.length > maxShareIdLength.group) {
         throw new KafkaError(
           'INVALID_REQUEST',

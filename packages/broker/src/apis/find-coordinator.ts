@@ -12,20 +12,12 @@ import {
   type FindCoordinatorRequest,
   type FindCoordinatorResponse,
 } from '@klamm/protocol'
-import { transactionsDisabledMessage } from '../coordinator/transaction/transaction-service.ts'
-import {
-  noLeader,
-  shareGroupsEnabled,
-  shareStateTopic,
-  transactionsEnabled,
-  transactionsTopic,
-} from '../metadata/index.ts'
+import { noLeader, shareStateTopic, transactionsTopic } from '../metadata/index.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
-import { shareGroupsDisabledMessage } from './share-group-errors.ts'
 import { endpointFor } from './topic-view.ts'
 
-type Needs = Pick<BrokerServices, 'metadata' | 'topicsOnDemand' | 'hasCaughtUp'>
+type Needs = Pick<BrokerServices, 'metadata' | 'topicsOnDemand'>
 type Coordinator = FindCoordinatorResponse['coordinators'][number]
 
 /** The coordinator's internal topic, by key type. */
@@ -33,15 +25,6 @@ const topics = new Map([
   [0, '__consumer_offsets'],
   [1, transactionsTopic],
   [2, shareStateTopic],
-])
-
-/**
- * The feature that each coordinator type requires, and the error message if it is disabled. Clients
- * display the message; the error code alone would not explain the problem.
- */
-const features = new Map([
-  [transactionsTopic, { isEnabled: transactionsEnabled, message: transactionsDisabledMessage }],
-  [shareStateTopic, { isEnabled: shareGroupsEnabled, message: shareGroupsDisabledMessage }],
 ])
 
 /**
@@ -79,7 +62,7 @@ function keysOf(request: FindCoordinatorRequest, apiVersion: number): readonly s
 }
 
 function find(
-  { metadata, topicsOnDemand, hasCaughtUp }: Needs,
+  { metadata, topicsOnDemand }: Needs,
   listenerName: string | undefined,
   keyType: number,
   key: string,
@@ -89,11 +72,6 @@ function find(
   if (name === undefined) {
     const errorMessage = `Unknown coordinator key type ${keyType}.`
     return { ...noCoordinator(key, 'INVALID_REQUEST'), errorMessage }
-  }
-  const feature = features.get(name)
-  if (feature?.isEnabled(image) === false) {
-    if (!hasCaughtUp()) return noCoordinator(key, 'COORDINATOR_NOT_AVAILABLE')
-    return { ...noCoordinator(key, 'INVALID_REQUEST'), errorMessage: feature.message }
   }
   const id = name === shareStateTopic ? shareKey.exec(key)?.[1] : key
   if (id === undefined) {

@@ -8,25 +8,18 @@ import type {
   RecordedPurge,
 } from '@klamm/protocol/job-erasure'
 import type { JobOperation, JobRefusal } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import { isStore, topicsNamedAfter, topicsOfQueue } from '../jobs/erasure/queue-topics.ts'
-import { klammVersion } from '../metadata/records/features.ts'
 import type { Access } from '../security/authorization/access.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'metadata' | 'partitions' | 'purges'>
 
-const needsLevel = `erase needs ${klammVersion} ${levels.erasure}; run klamm cluster upgrade`
-
 export function erasureRefusal(
-  { metadata, partitions }: Needs,
+  { partitions }: Needs,
   { topic, partitionIndex }: JobsRequest,
   operation: JobOperation,
 ): JobRefusal | undefined {
   if (operation.op !== 'erase' && operation.op !== 'reclaim') return undefined
-  if (metadata.image.featureLevel(klammVersion) < levels.erasure) {
-    return { refused: 'INVALID_REQUEST', message: needsLevel }
-  }
   if (operation.op === 'reclaim' || operation.ignoresRetention === true) return undefined
   const config = partitions.find(undefined, topic, partitionIndex).partition?.config
   if (config === undefined || config.retentionMs === 0) return undefined
@@ -66,10 +59,6 @@ export function purged(
   signal: AbortSignal,
 ): Promise<RecordedPurge | null> {
   checkPurge(needs, access, queue, request)
-  if (needs.metadata.image.featureLevel(klammVersion) < levels.erasureRecords) {
-    const message = `recording an erasure needs ${klammVersion} ${levels.erasureRecords}`
-    throw new KafkaError('INVALID_REQUEST', message)
-  }
   return needs.purges.record(request, signal)
 }
 
@@ -80,8 +69,6 @@ function checkPurge(
   queue: string,
   request: PurgeRequest,
 ): void {
-  if (image.featureLevel(klammVersion) < levels.erasure)
-    throw new KafkaError('INVALID_REQUEST', needsLevel)
   if (!isStore(image, queue)) {
     throw new KafkaError('INVALID_TOPIC_EXCEPTION', `the topic ${queue} is not a job store`)
   }

@@ -26,7 +26,6 @@ import {
   jobLimits,
   type StepWait,
 } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { topicValue } from '../config/effective.ts'
@@ -52,7 +51,6 @@ import { partitionOfKey } from '../jobs/state/placement.ts'
 import type { Store } from '../jobs/state/store.ts'
 import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
 import { brokerLayers } from '../metadata/index.ts'
-import { klammVersion } from '../metadata/records/features.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { jobChanges } from '../security/audit/job-changes.ts'
 import {
@@ -413,10 +411,6 @@ function enqueuedRefusal(
   access: RequestContext['access'],
   jobs: readonly EnqueuedJob[],
 ): JobRefusal | undefined {
-  if (image.featureLevel(klammVersion) < levels.state) {
-    const message = `enqueue needs ${klammVersion} ${levels.state}; run klamm cluster upgrade`
-    return { refused: 'INVALID_REQUEST', message }
-  }
   const layers = brokerLayers(image, brokerId, staticConfigs)
   for (const { topic, partition, job } of jobs) {
     if (!mayAddJobs(access, topic)) {

@@ -22,11 +22,7 @@ import {
   isInternalTopic,
   type MetadataImage,
   problemWithTopicName,
-  shareGroupsEnabled,
-  shareStateTopic,
   type TopicImage,
-  transactionsEnabled,
-  transactionsTopic,
 } from '../metadata/index.ts'
 import { mayBeKlammBefore } from '../request/client-release.ts'
 import type { RequestContext } from '../request/handler.ts'
@@ -188,8 +184,6 @@ function mayCreate(access: Access, name: string): boolean {
 function shouldAutoCreate(needs: Needs, request: MetadataRequest, name: string): boolean {
   if (!request.allowAutoTopicCreation) return false
   const { image } = needs.metadata
-  if (name === transactionsTopic) return transactionsEnabled(image)
-  if (name === shareStateTopic) return shareGroupsEnabled(image)
   if (isInternalTopic(name)) return true
   const layers = brokerLayers(image, needs.brokerId, needs.staticConfigs)
   return isTrue(brokerValue('auto.create.topics.enable', layers))

@@ -22,7 +22,6 @@ import type { ParkedFetches } from '../fetch/parked-fetches.ts'
 import type { Purges } from '../jobs/erasure/purges.ts'
 import type { JobStores } from '../jobs/job-stores.ts'
 import type { TopicsOnDemand } from '../metadata/topics-on-demand.ts'
-import type { LevelWaits } from '../metrics/level-waits.ts'
 import type { BrokerReport } from '../metrics/report.ts'
 import type { ResponseMemory } from '../network/response-memory.ts'
 import type { PartitionLookup } from '../partition/lookup.ts'
@@ -52,7 +51,6 @@ export interface BrokerServices {
   /** The metadata quorum's status as seen by the local node. */
   readonly quorumStatus: () => Status
   readonly notices: () => readonly HealthNotice[]
-  readonly levelWaits: LevelWaits
   /**
    * Changes the voters of the metadata quorum. Works only on the quorum leader. Resolves when the
    * change is committed; rejects with KafkaError.

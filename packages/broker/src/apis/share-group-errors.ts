@@ -2,23 +2,16 @@
 
 import { KafkaError } from '@klamm/protocol'
 import type { Failure } from '../coordinator/group/core/consumer/types.ts'
-import { shareGroupsEnabled } from '../metadata/index.ts'
 import { storeRoleOf } from '../metadata/store-topics.ts'
 import type { BrokerServices } from './services.ts'
 
-export const shareGroupsDisabledMessage =
-  'Share groups need the feature share.version 1. Run `klamm cluster upgrade` once all brokers ' +
-  'run this release.'
-
 /** Returns why this broker cannot serve share groups now, or undefined if it can. */
 export function shareGroupsFailure({
-  metadata,
   hasCaughtUp,
-}: Pick<BrokerServices, 'metadata' | 'hasCaughtUp'>): Failure | undefined {
-  // With stale metadata, the feature would seem disabled and topics would seem deleted.
+}: Pick<BrokerServices, 'hasCaughtUp'>): Failure | undefined {
+  // With stale metadata, topics would seem deleted.
   if (!hasCaughtUp()) return { error: 'NOT_COORDINATOR', message: 'This broker is still starting.' }
-  if (shareGroupsEnabled(metadata.image)) return undefined
-  return { error: 'UNSUPPORTED_VERSION', message: shareGroupsDisabledMessage }
+  return undefined
 }
 
 export function groupIdFailure(groupId: string): Failure | undefined {

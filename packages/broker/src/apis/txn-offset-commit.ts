@@ -12,7 +12,6 @@ import {
   type TxnOffsetCommitResponse,
 } from '@klamm/protocol'
 import { offsetsTopic } from '../coordinator/group/group-config.ts'
-import { transactionsEnabled } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import { commitResponse, commitTopics } from './commit-topics.ts'
 import type { BrokerServices } from './services.ts'
@@ -32,11 +31,6 @@ export const txnOffsetCommit = handler({
   ): Promise<TxnOffsetCommitResponse> {
     // With stale metadata, clients would conclude that existing topics do not exist.
     if (!hasCaughtUp()) throw new KafkaError('NOT_COORDINATOR', 'the broker is loading metadata')
-    if (!transactionsEnabled(metadata.image)) {
-      const message =
-        'transactions require the feature transaction.version 1; run "klamm cluster upgrade"'
-      throw new KafkaError('UNSUPPORTED_VERSION', message)
-    }
     const { transactionalId, groupId, producerId, producerEpoch } = request
     if (groupId === '') throw new KafkaError('INVALID_GROUP_ID', 'the group id must not be empty')
     const { partition } = partitions.find(undefined, offsetsTopic, groups.partitionFor(groupId))

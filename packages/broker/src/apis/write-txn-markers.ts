@@ -15,7 +15,7 @@ import {
 import { offsetsTopic } from '../coordinator/group/group-config.ts'
 import { markerTimeoutMs } from '../limits.ts'
 import type { MarkerToAppend } from '../log/core/producer-state.ts'
-import { transactionsEnabled, transactionsTopic } from '../metadata/index.ts'
+import { transactionsTopic } from '../metadata/index.ts'
 import { appendMarker } from '../produce/append-marker.ts'
 import { type Handler, handler } from '../request/handler.ts'
 import { firstOccurrenceFilter } from './deduplicate.ts'
@@ -40,9 +40,6 @@ export const writeTxnMarkers: Handler<Needs, typeof WriteTxnMarkers> = handler({
   schema: WriteTxnMarkers,
   versions: [1, 2],
   async handle(needs: Needs, { signal }, request) {
-    if (!transactionsEnabled(needs.metadata.image)) {
-      return refusal(request, errorCodes.UNSUPPORTED_VERSION)
-    }
     const pending = new PendingResponses()
     const isFirst = firstOccurrenceFilter()
     const unexpectedErrors: unknown[] = []

@@ -10,9 +10,8 @@ import {
   TaskScope,
 } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
-import { levels } from '@klamm/protocol/levels'
 import type { MetadataImage, MetadataRecord } from '../metadata/index.ts'
-import { klammVersion } from '../metadata/records/features.ts'
+import { hasRequiredLevels } from '../metadata/records/features.ts'
 import { ensureClaim, foreignPrefix, readClaim } from './claim.ts'
 import { collect, takenOver } from './collector.ts'
 import { historyOf, writerStateOf } from './core/history-record.ts'
@@ -24,7 +23,6 @@ import { History } from './history.ts'
 import { ManifestWriter } from './manifest-writer.ts'
 import { OwnerWatch } from './owner-watch.ts'
 import { type Ask, Rounds, servingBrokers } from './rounds.ts'
-import { maySalvage } from './salvage.ts'
 import { pollMsOf, WriterClaim } from './writer-claim.ts'
 
 export interface BackupControllerOptions {
@@ -294,10 +292,8 @@ export class BackupController implements AsyncDisposable {
 
   async #open(term: Term, signal: AbortSignal): Promise<Rounds> {
     const { clusterId, store, random, image, settings, log, lease } = this.#options
-    if (image().cluster.brokers.size === 0) throw new RoundFailed('the cluster is starting')
-    if (image().featureLevel(klammVersion) < levels.backup) {
-      throw new RoundFailed(`a backup needs ${klammVersion} ${levels.backup}: finish the upgrade`)
-    }
+    if (image().cluster.brokers.size === 0 || !hasRequiredLevels(image()))
+      throw new RoundFailed('the cluster is starting')
     const { storeId } = await ensureClaim(store, { clusterId, storeId: uuidFrom(random) }, signal)
     const history = new History(store, historyOf(image()))
     const writer = term.writer ?? this.#writerClaim(term, history)
@@ -306,9 +302,9 @@ export class BackupController implements AsyncDisposable {
     const { termOffset = 0, startOver } = writerStateOf(image())
     term.term = term.raftTerm + termOffset
     if (lease !== undefined) await history.markLeased(term.term, signal)
-    const isLost = term.unreadableCount >= maxUnreadable && maySalvage(image())
+    const isLost = term.unreadableCount >= maxUnreadable
     const listed = await history.manifests(signal)
-    const isForked = (listed.at(-1)?.term ?? 0) < (startOver?.term ?? 0) && maySalvage(image())
+    const isForked = (listed.at(-1)?.term ?? 0) < (startOver?.term ?? 0)
     const at = isForked ? startOver?.at : undefined
     const startsOver =
       isLost || isForked ? { image: image(), wallMs: this.#options.clock.wallMs(), at } : undefined
@@ -346,7 +342,7 @@ export class BackupController implements AsyncDisposable {
   }
 
   /** After a start, brokers that have stopped are still unfenced, so only its own must answer. */
-  async #disks(round: Round): Promise<(DiskFacts | true)[]> {
+  async #disks(round: Round): Promise<DiskFacts[]> {
     const { brokerId, ask, image, status } = this.#options
     const answers = [...new Set([brokerId, ...servingBrokers(image())])].map(id =>
       ask(id, 'disk', round, status()).catch((error: unknown) => {

@@ -4,7 +4,7 @@ import { present } from '@klamm/base'
 import { ObjectStoreError } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/index.ts'
 import type { Extent, Piece } from './core/catalogue.ts'
-import { damageOf, isSamePiece, mayMark, tierEndOf, unmarked, withExtents } from './core/damage.ts'
+import { damageOf, isSamePiece, tierEndOf, unmarked, withExtents } from './core/damage.ts'
 import type { ManifestWriter } from './manifest-writer.ts'
 import { ifDamage, type PassOptions } from './verification-pass.ts'
 
@@ -26,11 +26,10 @@ export class DamageMarker {
    */
   async mark(id: string, piece: Piece | Extent): Promise<boolean> {
     if ('from' in piece) return await this.#markExtent(id, piece)
-    const { manifests, image } = this.#options
+    const { manifests } = this.#options
     const log = manifests.catalogue.log(id)
     if (!isSamePiece(piece, log.headers)) return false
-    if (mayMark(image()))
-      manifests.catalogue.replace(id, { ...log, headers: undefined, lacksHeaders: true })
+    manifests.catalogue.replace(id, { ...log, headers: undefined, lacksHeaders: true })
     return true
   }
 
@@ -61,7 +60,6 @@ export class DamageMarker {
       pages.push(page.filter(({ to }) => to > startOffset))
       bad = present(page.find(covers), 'an index page covers its offsets')
     }
-    if (!mayMark(image())) return true
     let log = manifests.catalogue.log(id)
     // A round has changed the list meanwhile.
     if (!log.extents.includes(top)) return await this.#markExtent(id, piece)

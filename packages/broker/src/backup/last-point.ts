@@ -41,7 +41,7 @@ interface StopReply {
   readonly point?: { readonly problem: string | undefined }
 }
 
-/** Release 0.4.0 refuses any step of this round as outdated, and so counts as serving. */
+/** The step `stop` belongs to no round. */
 const round = { term: -2, round: 0 }
 
 /** In ms: for a short response, for the election of a controller, for the upload, between tries. */

@@ -6,7 +6,7 @@ import { decodeImage, encodeImage } from '../quorum/metadata-codec.ts'
 import { encode, sealed } from './codec.ts'
 import { takenOver } from './collector.ts'
 import { type Catalogue, changesBetween, type StoredLog } from './core/catalogue.ts'
-import { isMarked, mayMark } from './core/damage.ts'
+import { isMarked } from './core/damage.ts'
 import { type Defect, defectsOf } from './core/defects.ts'
 import { withPages } from './core/index-pages.ts'
 import {
@@ -207,7 +207,7 @@ export class ManifestWriter {
         parent?.image === image
           ? undefined
           : { position: image.position, data: encodeImage(image) },
-      ...(mayMark(image) && { verification: this.verification }),
+      verification: this.verification,
     }
     const [text, bytes] = [manifestText(name), sealed(encode(manifest))]
     await store.put(manifestFolder(id) + text, bytes, signal)

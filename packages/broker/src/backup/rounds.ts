@@ -6,7 +6,7 @@ import type { Clock } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/index.ts'
 import { readClaim } from './claim.ts'
 import { type Cut, checkedCut } from './core/cut.ts'
-import { mayMark, repairable, withAbsentTier } from './core/damage.ts'
+import { repairable, withAbsentTier } from './core/damage.ts'
 import { type ErasedLogs, erasedLogs } from './core/erased-logs.ts'
 import {
   type BrokerCut,
@@ -100,7 +100,7 @@ export class Rounds {
     this.#awaitUnavailable(cut, instant)
     await confirm()
     catalogue.keepOnly(id => cut.epochs.has(id) || cut.unavailable.has(id))
-    if (mayMark(instant.image)) this.#markAbsentTiers(cut, instant.timeMs)
+    this.#markAbsentTiers(cut, instant.timeMs)
     const problem = await this.#upload(round, cut, isFull, erased)
     const isPoint = problem === undefined
     if (isPoint) catalogue.markStale(cut.unavailable, manifests.point?.timeMs ?? 0)
@@ -141,7 +141,7 @@ export class Rounds {
     // A cluster that starts or stops has no leaders, and its last point must stay the newest.
     const isServing = own !== undefined && !own.fenced && !own.inControlledShutdown
     this.#partialCuts = problem !== undefined && isServing ? this.#partialCuts + 1 : 0
-    if (problem === undefined || (this.#partialCuts > patientCuts && mayMark(image))) return
+    if (problem === undefined || this.#partialCuts > patientCuts) return
     throw new RoundFailed(problem)
   }
 

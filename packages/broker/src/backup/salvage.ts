@@ -4,18 +4,13 @@
 import { ObjectStoreError } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/index.ts'
 import { type Catalogue, emptyLog, type StoredLog } from './core/catalogue.ts'
-import { mayMark, tierEndOf, tierOnly, withChangeByOffsets } from './core/damage.ts'
+import { tierEndOf, tierOnly, withChangeByOffsets } from './core/damage.ts'
 import { type ManifestName, manifestText } from './core/names.ts'
 import type { History, Manifest } from './history.ts'
 import { ifDamage } from './verification-pass.ts'
 
 /** A manifest that is given up loses records, so its checksum must fail more often than usual. */
 const attempts = 3
-
-/** The tiers may come out with marks, which need their feature level. */
-export function maySalvage(image: MetadataImage): boolean {
-  return mayMark(image) || !hasTiers(image)
-}
 
 /** `names` are in round order. Rejects with ObjectStoreError if the store is unavailable. */
 export async function salvagedTiers(

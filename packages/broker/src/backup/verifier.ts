@@ -4,10 +4,7 @@
 
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, LogThrottle, ObjectStoreError, TaskScope } from '@klamm/base/env'
-import { levels } from '@klamm/protocol/levels'
 import type { MetadataImage } from '../metadata/index.ts'
-import { klammVersion } from '../metadata/records/features.ts'
-import { mayMark } from './core/damage.ts'
 import { defectsText } from './core/defects.ts'
 import { RoundFailed, type Verdict } from './core/messages.ts'
 import type { ResolvedSettings } from './core/settings.ts'
@@ -164,12 +161,10 @@ export class Verifier implements AsyncDisposable {
     let isClean = true
     const found = (problem: string): void => {
       const { verifiedMs } = manifests.verification
-      const mayRepair = mayMark(image())
-      const remedy = mayRepair ? '' : `; a repair needs ${klammVersion} ${levels.backupRepair}`
-      manifests.verification = { verifiedMs, damage: problem + remedy }
+      manifests.verification = { verifiedMs, damage: problem }
       manifests.doubtsClaim = true
       isClean = false
-      this.#wantsPoint = this.#isRepairing = mayRepair
+      this.#wantsPoint = this.#isRepairing = true
       this.#errors.log(suppressed => log.error('the backup is damaged', { problem, suppressed }))
     }
     const paced = <T>(read: () => Promise<T>) => this.#paced(manifests, read, signal)

@@ -3,9 +3,7 @@
 
 import { type Random, uuidFrom } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
-import { levels } from '@klamm/protocol/levels'
 import type { MetadataImage, MetadataRecord } from '../metadata/index.ts'
-import { klammVersion } from '../metadata/records/features.ts'
 import { type WriterState, writerRecord, writerStateOf } from './core/history-record.ts'
 import { RoundFailed } from './core/messages.ts'
 import { type ManifestName, manifestText, writerFolder } from './core/names.ts'
@@ -40,8 +38,8 @@ export interface WriterClaimOptions {
   readonly holdsLease: boolean
   readonly image: () => MetadataImage
   readonly ownDisk: () => DiskFacts
-  /** Of the brokers that answer; `true` for a release before 0.5.0. */
-  readonly disks: () => Promise<readonly (DiskFacts | true)[]>
+  /** Of the brokers that answer. */
+  readonly disks: () => Promise<readonly DiskFacts[]>
   /** Both reject with RoundFailed unless this broker is still the controller of `raftTerm`. */
   readonly commit: (record: MetadataRecord) => Promise<void>
   readonly confirm: () => Promise<void>
@@ -153,7 +151,7 @@ export class WriterClaim {
   }
 
   async #disks(): Promise<DiskFacts> {
-    return factsOf(await this.#options.disks())
+    return combinedFacts(await this.#options.disks())
   }
 
   async #check(signal: AbortSignal): Promise<void> {
@@ -179,10 +177,9 @@ export class WriterClaim {
 
   /** The successor of a corrupt entry (BAK-8). Rejects if another cluster may be the writer. */
   async #afterCorrupt(number: number, signal: AbortSignal): Promise<WriterEntry> {
-    const { history, image, log } = this.#options
+    const { history, log } = this.#options
     const names = await history.manifests(signal)
-    const mayJump = image().featureLevel(klammVersion) >= levels.backupWriter
-    const isOwn = wroteLast(await this.#disks(), mayJump ? this.#term : undefined, names.at(-1))
+    const isOwn = wroteLast(await this.#disks(), this.#term, names.at(-1))
     if (!isOwn || this.#state.isCopy || this.#isContinued(names)) {
       throw new RoundFailed(
         "the object that names the backup's writer is corrupt, and another cluster may be the " +
@@ -193,7 +190,7 @@ export class WriterClaim {
     // The lost entry may have been a take-over, whose terms have jumped, or a question.
     const next = { startsOverAt: undefined, former: this.#entries.last?.value.former ?? [] }
     return {
-      ...(await this.#ownEntry(next, mayJump ? this.#term + termJump : undefined)),
+      ...(await this.#ownEntry(next, this.#term + termJump)),
       answers: number,
     }
   }
@@ -226,9 +223,8 @@ export class WriterClaim {
 
   /** The history has no writer yet, or the operator has deleted the entries to choose one. */
   async #takeVacant(signal: AbortSignal): Promise<void> {
-    const answers = await this.#options.disks()
-    const facts = factsOf(answers)
-    const isUnmarked = facts.place === undefined && !answers.includes(true)
+    const facts = await this.#disks()
+    const isUnmarked = facts.place === undefined
     const { restoreTerm, isCopy, hadWriter } = this.#state
     const isChosen = isCopy === true && hadWriter === true
     if (isUnmarked && !isChosen && restoreTerm === undefined && !this.#options.holdsLease)
@@ -260,7 +256,7 @@ export class WriterClaim {
   }
 
   async #succeed(entry: WriterEntry, facts: DiskFacts, signal: AbortSignal): Promise<void> {
-    const { clock, history, holdsLease, image, place, log } = this.#options
+    const { clock, history, holdsLease, place, log } = this.#options
     const { id = '', isCopy = false } = this.#state
     const self = { ...facts, id, term: this.#term, holdsLease, wallMs: clock.wallMs() }
     const asked = this.#question?.entry.writer.id === entry.writer.id ? this.#question : undefined
@@ -281,14 +277,7 @@ export class WriterClaim {
     }
     if (this.#isContinued(names))
       return this.#take({ ...next, startsOverAt: undefined }, undefined, signal)
-    // An earlier release could not go on after a jump.
-    const jumps =
-      next.startsOverAt !== undefined || image().featureLevel(klammVersion) >= levels.backupWriter
-    await this.#take(
-      next,
-      jumps ? Math.max(entry.writer.term, newest?.term ?? 0) : undefined,
-      signal,
-    )
+    await this.#take(next, Math.max(entry.writer.term, newest?.term ?? 0), signal)
     if (next.former.at(-1)?.id !== entry.writer.id)
       this.#report(entry.writer.name, 'had taken over the backup, and is now refused')
     else if (next.startsOverAt !== undefined)
@@ -395,11 +384,6 @@ export class WriterClaim {
     const { id, store } = this.#options.history
     return `delete the folder ${writerFolder(id)} in ${store.location}`
   }
-}
-
-/** In a rolling upgrade, nothing is known of the other disks. */
-function factsOf(answers: readonly (DiskFacts | true)[]): DiskFacts {
-  return combinedFacts(answers.every(each => each !== true) ? answers : [])
 }
 
 function replaced(): RoundFailed {

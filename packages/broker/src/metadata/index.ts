@@ -67,13 +67,13 @@ export {
   clusterResource,
 } from './records/acl.ts'
 export {
-  consumerGroupsEnabled,
   deadLettersEnabled,
+  hasRequiredLevels,
   klammVersion,
+  missingLevels,
   queuesEnabled,
   shareGroupsEnabled,
   supportedFeatures,
-  transactionsEnabled,
 } from './records/features.ts'
 export type * from './records/records.ts'
 export { noLeader, quotaEntityTypes, scramMechanisms } from './records/records.ts'

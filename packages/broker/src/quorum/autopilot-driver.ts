@@ -7,6 +7,7 @@ import { autopilotConfig } from '../config/autopilot-config.ts'
 import {
   type Controller,
   clusterLayers,
+  hasRequiredLevels,
   type MetadataImage,
   type Outcome,
   storedAutopilot,
@@ -63,6 +64,8 @@ export class AutopilotDriver {
   #planSoon(): void {
     const { clock, controller, staticConfigs } = this.#options
     const { image } = controller
+    // Brokers of an older release may still run, and this one may have to give up.
+    if (!hasRequiredLevels(image)) return
     const { roles, blocked } = storedAutopilot(image)
     const isOn = autopilotConfig(clusterLayers(image, staticConfigs)) !== undefined
     if (!isOn && roles === undefined && blocked === undefined) return

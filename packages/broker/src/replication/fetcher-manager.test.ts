@@ -31,7 +31,6 @@ async function managing(count: number) {
     log: silentLogger,
     hasDiskSpace: () => true,
     isBehind: () => false,
-    mayPush: () => false,
     replicaLagTimeMaxMs: () => 30_000,
     throttle: unthrottled,
     brokerEpoch: () => 10,

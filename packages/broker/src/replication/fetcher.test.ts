@@ -27,7 +27,6 @@ async function fetching(count = 1, throttle = unthrottled) {
     brokerEpoch: () => 10,
     hasDiskSpace: () => disk.hasDiskSpace,
     isBehind: () => disk.isBehind,
-    mayPush: () => false,
     replicaLagTimeMaxMs: () => 30_000,
     throttle,
     onFailure: error => failures.push(error),

@@ -31,8 +31,6 @@ export interface FetcherOptions {
   readonly hasDiskSpace: () => boolean
   /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
-  /** Whether the cluster's feature level allows push replication. */
-  readonly mayPush: () => boolean
   readonly replicaLagTimeMaxMs: () => number
   /** The follower-side replication throttle. */
   readonly throttle: ReplicationThrottle
@@ -364,8 +362,7 @@ export class Fetcher implements AsyncDisposable {
 
   /** Call after appending fetched records. A replica that is catching up goes on fetching. */
   #mayPush(partition: Partition, leadersHighWatermark: number): boolean {
-    const isInSync = partition.isInIsr && partition.log.logEndOffset >= leadersHighWatermark
-    return isInSync && this.#options.mayPush()
+    return partition.isInIsr && partition.log.logEndOffset >= leadersHighWatermark
   }
 
   async #whenApplied(

@@ -32,8 +32,6 @@ export interface ReplicationOptions {
   readonly hasDiskSpace: () => boolean
   /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
-  /** Whether the cluster's feature level allows push replication. */
-  readonly mayPush: () => boolean
   readonly replicaLagTimeMaxMs: () => number
   readonly partition: PusherOptions['partition']
   readonly staticConfigs: ReadonlyMap<string, string>

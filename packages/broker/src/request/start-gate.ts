@@ -105,8 +105,7 @@ export function isForRecovery(frame: Uint8Array): boolean {
 
 /**
  * Tells Klamm's client why it cannot connect. Undefined for other clients, which may treat an error
- * in ApiVersions as fatal. So do Klamm's own before 0.3.0, which all report version 0.1.0. Those of
- * 0.3.0 know only BROKER_NOT_AVAILABLE.
+ * in ApiVersions as fatal.
  */
 export function notReadyResponse(
   frame: Uint8Array,
@@ -115,11 +114,7 @@ export function notReadyResponse(
   const { apiKey, apiVersion, correlationId, bodyOffset } = peekRequestHeader(frame)
   if (apiKey !== ApiVersions.key || apiVersion > ApiVersions.versions[1]) return undefined
   const client = decodeRequest(ApiVersions, apiVersion, frame, bodyOffset)
-  const isKlamm = ['klamm', recoverySoftwareName].includes(client.clientSoftwareName)
-  if (!isKlamm || client.clientSoftwareVersion === '0.1.0') {
-    return undefined
-  }
-  const isOld = client.clientSoftwareVersion === '0.3.0'
-  const response = buildApiVersionsResponse(isOld ? errorCodes.BROKER_NOT_AVAILABLE : errorCode, [])
+  if (!['klamm', recoverySoftwareName].includes(client.clientSoftwareName)) return undefined
+  const response = buildApiVersionsResponse(errorCode, [])
   return encodeResponse(ApiVersions, apiVersion, correlationId, response)
 }

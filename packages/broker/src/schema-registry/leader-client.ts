@@ -8,10 +8,8 @@ import {
   type SchemaRegistryRequest,
   type SchemaRegistryResponse,
 } from '@klamm/protocol'
-import { levels } from '@klamm/protocol/levels'
 import { isSchemaStore, schemaStoreConfig } from '../metadata/controller/schema-store.ts'
 import { type MetadataChanges, noLeader, schemasTopic } from '../metadata/index.ts'
-import { klammVersion } from '../metadata/records/features.ts'
 import { RegistryError } from './core/errors.ts'
 import type { RegistryContext } from './registry-service.ts'
 
@@ -96,10 +94,6 @@ export class LeaderClient {
   #leader(): number {
     const { isOpen, image, createTopic } = this.#context
     if (!isOpen()) return noLeader
-    if (image().featureLevel(klammVersion) < levels.schemaRegistry) {
-      const problem = `The schema registry needs ${klammVersion} ${levels.schemaRegistry}`
-      throw new RegistryError('unavailable', `${problem}: run klamm cluster upgrade`)
-    }
     const partition = image().topics.byName(schemasTopic)?.partitions[0]
     if (partition === undefined) createTopic()
     else if (!isSchemaStore(image(), schemasTopic)) {

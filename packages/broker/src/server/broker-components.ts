@@ -45,7 +45,6 @@ import type { Tiers } from '../tier/tiers.ts'
 import { BrokerActivity } from './broker-activity.ts'
 import type { BrokerListeners } from './broker-listeners.ts'
 import { type BrokerOptions, brokerTimes } from './broker-options.ts'
-import { CopyRequests } from './copy-requests.ts'
 import { DemotionWatch } from './demotion-watch.ts'
 import { forgottenBrokers } from './forgotten-brokers.ts'
 import { HandOverDuty } from './hand-over-duty.ts'
@@ -68,7 +67,12 @@ import {
   createListeners,
   createPeerChannels,
 } from './wiring/network.ts'
-import { createLiveRecovery, createPeerMonitor, createQuorum } from './wiring/quorum.ts'
+import {
+  createLevelRaise,
+  createLiveRecovery,
+  createPeerMonitor,
+  createQuorum,
+} from './wiring/quorum.ts'
 import {
   createDiskMonitor,
   createPartitions,
@@ -178,8 +182,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.purges = all.use(createPurges(context, this, send))
     this.startGate = createStartGate(context)
     this.#pendingMetadata = createPendingMetadata(context)
-    const copies = all.use(new CopyRequests(context, send, stores.segments.logIds().length === 0))
-    this.readiness = new AutopilotReadiness(options.brokerId, this.partitions, copies.awaited)
+    this.readiness = new AutopilotReadiness(options.brokerId, this.partitions)
     this.handOverDuty = new HandOverDuty(options.brokerId, this.partitions)
     this.peerMonitor = createPeerMonitor(context, this, peers)
     this.demotionWatch = new DemotionWatch(options.brokerId, this.partitions, env.log)
@@ -194,6 +197,7 @@ export class BrokerComponents implements AsyncDisposable {
       { name: 'shares', publish: (each: MetadataChanges) => this.sharePartitions.publish(each) },
       ...this.#lastPublishers,
       journalSwitch(context, stores),
+      all.use(createLevelRaise(context, controllerChannel)),
     ]
     const quorum = createQuorum(context, { stores, peers, controllerChannel, decoyKey, publishers })
     this.quorum = all.use(quorum)

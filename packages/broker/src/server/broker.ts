@@ -12,10 +12,10 @@ import {
   clockSkews,
   demotionReport,
   fsyncFeature,
+  hasRequiredLevels,
   supportedFeatures,
   upgradeWarning,
 } from '../metadata/index.ts'
-import { LevelWaits } from '../metrics/level-waits.ts'
 import { MemoryRefusals } from '../metrics/memory-refusals.ts'
 import type { BrokerReport } from '../metrics/report.ts'
 import type { PartitionManager } from '../partition/partition-manager.ts'
@@ -126,7 +126,6 @@ export class Broker implements AsyncDisposable {
   readonly #env: Env
   readonly #options: BrokerOptions
   readonly #memory: MemoryRefusals
-  readonly #levelWaits: LevelWaits
   readonly #guardedClock: GuardedClock | undefined
   readonly #components: BrokerComponents
   /** The running components. */
@@ -145,12 +144,10 @@ export class Broker implements AsyncDisposable {
     this.#guardedClock = guardedClockOf(given, options)
     const env = { ...given, clock: this.#guardedClock ?? given.clock }
     this.#memory = new MemoryRefusals(limits, env)
-    this.#levelWaits = new LevelWaits(env.clock)
     this.#env = env
     this.#options = options
     const context = {
       memory: this.#memory,
-      levelWaits: this.#levelWaits,
       brokerEpoch: this.#brokerEpoch,
       confirmNotFenced: async (signal: AbortSignal) =>
         (await this.#registration?.confirmNotFenced(signal)) === true,
@@ -307,7 +304,7 @@ export class Broker implements AsyncDisposable {
       demoted: demotionReport(quorum.image, { stuckId, stuckCause }),
       staysReady: this.#components.demotionWatch.staysReady,
       upgradeWarning: upgradeWarning(quorum.image),
-      notices: healthNotices(this.#options, quorum.image, this.#levelWaits, this.#components.disk),
+      notices: healthNotices(this.#options, quorum.image, this.#components.disk),
       certificates: this.#options.certificates?.() ?? [],
       ...(backups && { backup: backups.status() }),
       ...(autopilot && { autopilot: { ...autopilot, notReady: readiness.reason } }),
@@ -552,7 +549,8 @@ export class Broker implements AsyncDisposable {
       // part of a test cluster's reset.
       after: this.#options.resumption && this.#components.quorum.firstImage,
       heartbeatIntervalMs: brokerTimes(this.#options.config).heartbeatIntervalMs,
-      mayUnfence: () => this.#components.partitions.mayUnfence,
+      mayUnfence: () =>
+        this.#components.partitions.mayUnfence && hasRequiredLevels(this.#components.quorum.image),
       hasDiskSpace: () => !this.#components.disk.isFull,
       publishedEpoch: () => this.#components.partitions.brokerEpoch,
       wallMs: () => this.#guardedClock?.machineWallMs() ?? 0,

@@ -4,13 +4,7 @@
 
 import type { Clock, Env, Logger, Timer } from '@klamm/base/env'
 import { clockProblem } from '@klamm/protocol/cluster-health'
-import { levels } from '@klamm/protocol/levels'
-import {
-  klammVersion,
-  type MetadataImage,
-  maxClockSkewMs,
-  storedClockSkews,
-} from '../metadata/index.ts'
+import { type MetadataImage, maxClockSkewMs, storedClockSkews } from '../metadata/index.ts'
 import { type BrokerOptions, brokerTimes } from './broker-options.ts'
 
 interface GuardedClockOptions {
@@ -96,8 +90,7 @@ export class GuardedClock implements Clock {
   publish({ after }: { readonly after: MetadataImage }): void {
     const { brokerId, log } = this.#options
     const own = storedClockSkews(after).find(each => each.brokerId === brokerId)
-    this.#canBeOutvoted =
-      after.cluster.brokers.size >= 3 && after.featureLevel(klammVersion) >= levels.clockSkew
+    this.#canBeOutvoted = after.cluster.brokers.size >= 3
     // A clock that was behind has been set right, and the broker may lead again at once.
     if (this.#isOutvoted && own === undefined) this.#offsetMs = Number.POSITIVE_INFINITY
     this.#isOutvoted = own?.isOutvoted === true

@@ -3,22 +3,18 @@
 import { recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import type { CodedNotice } from '@klamm/protocol/health-codes'
 import type { MetadataImage } from '../metadata/index.ts'
-import { klammVersion } from '../metadata/records/features.ts'
-import type { LevelWaits } from '../metrics/level-waits.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { BrokerOptions } from './broker-options.ts'
 
 export function healthNotices(
   { brokerId, notices }: Pick<BrokerOptions, 'brokerId' | 'notices'>,
   image: MetadataImage,
-  levelWaits: LevelWaits,
   disk: Pick<DiskMonitor, 'notices'>,
 ): CodedNotice[] {
   const own = [...(notices?.() ?? []), ...disk.notices].map(each => ({
     ...each,
     message: `broker ${brokerId}: ${each.message}`,
   }))
-  own.push(...levelWaits.notices(image.featureLevel(klammVersion)))
   const gap = image.configs.of('broker', '').get(recoveryGapConfig)
   if (!gap) return own
   const remedy = 'Restore or repeat what is missing, then run `klamm cluster accept-loss --yes`'

@@ -93,7 +93,6 @@ export async function replicatedTopic(count: number, maxSlots = 10) {
     brokerEpoch: () => follower.brokerEpoch,
     hasDiskSpace: () => follower.hasDiskSpace,
     isBehind: () => false,
-    mayPush: () => false,
     replicaLagTimeMaxMs: () => 30_000,
     throttle: { ...unthrottled, waitMs },
     fetchLimits: sizeLimits(new Map()).replicaFetch,

@@ -3,20 +3,13 @@
 // they outlast the controller.
 
 import { assert } from '@klamm/base'
-import { levels } from '@klamm/protocol/levels'
 import type { MetadataImage } from '../../metadata/index.ts'
-import { klammVersion } from '../../metadata/records/features.ts'
 import { replicaIdOf } from '../../partition/replica-id.ts'
 import { clipped, type Damage, type Extent, type Piece, type StoredLog } from './catalogue.ts'
 import type { LogCut, Repair, Repaired } from './messages.ts'
 
 /** The object that an extent names if the store never had its records. No broker writes it. */
 const absentObject = 'absent'
-
-/** 0.3.0 would restore a marked log as if it were whole, and ignore a request to repair it. */
-export function mayMark(image: MetadataImage): boolean {
-  return image.featureLevel(klammVersion) >= levels.backupRepair
-}
 
 /** The offset before which only the store has the log's records. */
 export function tierEndOf({ topics }: MetadataImage, id: string): number {

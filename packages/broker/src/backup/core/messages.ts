@@ -103,8 +103,8 @@ export interface RoundStatus extends Verdict {
 }
 
 export interface Steps {
-  /** Before a term's first round. Releases before 0.5.0 take it for `end`, and reply `true`. */
-  disk: { request: RoundStatus; reply: DiskFacts | true }
+  /** Before a term's first round. */
+  disk: { request: RoundStatus; reply: DiskFacts }
   /** Checks that the broker uses the same store. Replies whether it has changed `since`. */
   probe: { request: { storeId: string; since: ChangePosition | undefined }; reply: boolean }
   /** Stops the high watermarks for at most `holdMs`, and pins the logs that it reports. */

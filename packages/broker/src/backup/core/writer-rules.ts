@@ -125,20 +125,11 @@ export function isBehind(lastRound: Round | undefined, manifest: Round | undefin
  * where they last wrote, and no other writer has stored a manifest since. `term` is that of their
  * rounds, or undefined if the terms of another writer would not have jumped.
  */
-export function wroteLast(
-  facts: DiskFacts,
-  term: number | undefined,
-  newest: Round | undefined,
-): boolean {
+export function wroteLast(facts: DiskFacts, term: number, newest: Round | undefined): boolean {
   if (hasMoved(facts)) return false
   if (newest === undefined || !isBehind(facts.lastRound, newest)) return true
   // A crash can lose the mark of the last round.
-  return (
-    facts.place === 'same' &&
-    term !== undefined &&
-    newest.term <= term &&
-    term < newest.term + recoveryTermJump / 2
-  )
+  return facts.place === 'same' && newest.term <= term && term < newest.term + recoveryTermJump / 2
 }
 
 /** How long a writer that runs can take to show that. */

@@ -57,7 +57,6 @@ class World {
       image,
       config,
       producerIds: { next: async () => this.#nextProducerId++ },
-      hasCaughtUp: () => true,
       writeMarkers: async (brokerId, request) => this.#writeMarkers(brokerId, request),
     })
   }

@@ -3,7 +3,7 @@
 // producer ids and writes transaction markers.
 
 import { KafkaError } from '@klamm/protocol'
-import { transactionsEnabled, transactionsTopic } from '../../metadata/index.ts'
+import { transactionsTopic } from '../../metadata/index.ts'
 import type { ProducerIdSource } from '../producer-ids.ts'
 import { type CoordinatorContext, CoordinatorRuntime } from '../runtime/coordinator-runtime.ts'
 import type { ReplyTo } from '../runtime/core/outcome.ts'
@@ -57,13 +57,8 @@ export interface TransactionCoordinator {
 export interface TransactionServiceOptions extends CoordinatorContext {
   readonly config: TransactionConfig
   readonly producerIds: ProducerIdSource
-  /** Whether this broker has caught up with the cluster metadata; see `BrokerServices`. */
-  readonly hasCaughtUp: () => boolean
   readonly writeMarkers: MarkerSenderOptions['request']
 }
-
-export const transactionsDisabledMessage =
-  'Transactions are not enabled (transaction.version is 0): upgrade all brokers, then run "klamm cluster upgrade".'
 
 const commitTimeoutMs = 5_000
 
@@ -157,13 +152,9 @@ export class TransactionService implements TransactionCoordinator, AsyncDisposab
     make: (replyTo: ReplyTo<Reply>) => TransactionOperation,
     signal: AbortSignal,
   ): Promise<Reply> {
-    const { image, hasCaughtUp } = this.#options
     if (transactionalId === '') {
       const message = 'a transactional id must not be empty'
       return Promise.reject(new KafkaError('INVALID_REQUEST', message))
-    }
-    if (!transactionsEnabled(image()) && hasCaughtUp()) {
-      return Promise.reject(new KafkaError('UNSUPPORTED_VERSION', transactionsDisabledMessage))
     }
     return this.runtime.run(transactionalId, make, signal)
   }

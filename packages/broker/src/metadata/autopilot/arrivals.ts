@@ -14,8 +14,6 @@ export interface ArrivalInput {
   readonly config: AutopilotConfig
   readonly hasTopics: boolean
   readonly nowMs: number
-  /** The brokers that arrived under a controller that did not record arrivals. */
-  readonly early: readonly number[]
 }
 
 /** Times the deploy window on one controller's monotonic clock, so it can end late, never early. */
@@ -28,7 +26,7 @@ export class DeployWindow {
     return this.#copiedSinceMs === undefined ? undefined : this.#copiedSinceMs + deployWindowMs
   }
 
-  arrivals({ before, members, config, hasTopics, nowMs, early }: ArrivalInput): Arrivals {
+  arrivals({ before, members, config, hasTopics, nowMs }: ArrivalInput): Arrivals {
     // After a graceful stop, a broker that has given up its place may return as part of a rollback,
     // and is then new again. A crash changes nothing, or it could displace the new brokers'
     // replicas.
@@ -36,8 +34,7 @@ export class DeployWindow {
       const member = members.get(id)
       return before?.data.includes(id) || (member?.intent === 'stay' && !isGone(member))
     }
-    const older = [...members.keys()].filter(id => !early.includes(id))
-    const { established = older, recent = [] } = before?.arrivals ?? {}
+    const { established = [...members.keys()], recent = [] } = before?.arrivals ?? {}
     const known = { established: established.filter(remains), recent: recent.filter(remains) }
     const arrived = [...members.values()]
       .filter(each => stays(each) && ![...established, ...recent].includes(each.id))

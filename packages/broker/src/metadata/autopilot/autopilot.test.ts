@@ -375,19 +375,6 @@ describe('shrinking', () => {
   })
 })
 
-test('nothing changes while a broker of an earlier release is there', () => {
-  const cluster = clusterOf(1)
-  cluster.up([2], { isOld: true })
-  cluster.up([3])
-  cluster.run(30_000)
-  expect(stateOf(cluster)).toEqual({ replicas: [1], voters: [1], defaults: '1/1' })
-  expect(cluster.decisions.at(-1)).toBe('the autopilot waits: broker 2 runs an earlier release')
-  expect(cluster.create('meanwhile').error).toBe('NONE')
-  cluster.up([2])
-  cluster.run(4_000)
-  expect(stateOf(cluster)).toEqual(whole)
-})
-
 test('during a repair, new brokers and those that copy are not ready, and the others are', () => {
   const cluster = clusterOf(5)
   const brokers = [1, 4, 5, 6].map(id => new AutopilotReadiness(id, { brokerEpoch: 0 }))

@@ -15,7 +15,6 @@ import { DeployWindow, successorsOf } from './arrivals.ts'
 import { chooseDataBrokers, type DataBrokers } from './data-brokers.ts'
 import { historyRecords } from './decision-history.ts'
 import { followDefaults } from './defaults.ts'
-import { adoptionRecords, hasEarlyRoles, laterBrokers } from './early-copies.ts'
 import { evenOut } from './even-out.ts'
 import { expectedSize, shortfallOf } from './expected-size.ts'
 import { handOverOf } from './hand-over.ts'
@@ -89,14 +88,9 @@ export class Autopilot {
     const voterIds = input.quorum.configuration.voters.map(({ nodeId }) => nodeId)
     const present = this.#attendance.members(state, voterIds, config, input.nowMs)
     const wakeMs = this.#attendance.nextChangeMs
-    const old = [...present.values()].find(({ isOld, isExpired }) => isOld && !isExpired)
-    if (old !== undefined) return { ...pause(image, old, input.wallMs), wakeMs }
     // A new controller learns only from a heartbeat whether a broker is leaving.
     const isUnheard = ({ id, isActive }: Member) => isActive && heartbeats.intent(id) === undefined
     if ([...present.values()].some(isUnheard)) return { ...noPlan, wakeMs }
-    const isTakingOver = hasEarlyRoles(image)
-    const adopted = isTakingOver ? adoptionRecords(state) : []
-    if (adopted.length > 0) return { ...noPlan, records: adopted, wakeMs }
     const { holders } = image.topics
     const before = storedAutopilot(image).roles
     const current = before?.data ?? [...holders, ...voterIds]
@@ -106,17 +100,7 @@ export class Autopilot {
     const wanted = wantedVoters(members, data.ids, voterIds)
     const hasTopics = image.topics.size > 0
     const { nowMs } = input
-    // A rolling restart leaves no new broker standing by.
-    const later = isTakingOver ? laterBrokers(image) : []
-    const early = later.some(id => !current.includes(id)) ? later : []
-    const arrivals = this.#deployWindow.arrivals({
-      before,
-      members,
-      config,
-      hasTopics,
-      nowMs,
-      early,
-    })
+    const arrivals = this.#deployWindow.arrivals({ before, members, config, hasTopics, nowMs })
     const successors = successorsOf(arrivals, members, config).map(({ id }) => id)
     const work = this.#work(state, { members, data: data.ids, successors })
     if (work.copying.size === 0) this.#deployWindow.copied(arrivals, nowMs)
@@ -281,18 +265,5 @@ function rolesOf(round: Round, forgotten: readonly Member[]): Required<Roles> {
     expected: expectedSize(before, data.ids, members, config),
     arrivals,
     copying: idsOf(({ id }) => work.copying.has(id)),
-  }
-}
-
-/** A broker of an earlier release would undo the autopilot's work if it became the controller. */
-function pause(image: MetadataImage, { id }: Member, wallMs: number): Plan {
-  const blocked = [
-    { action: 'the autopilot waits', reason: `broker ${id} runs an earlier release` },
-  ]
-  const { records, decisions } = historyRecords(image, { events: [], moves: [], blocked }, wallMs)
-  return {
-    ...noPlan,
-    records: [...storedRecords(image, { roles: undefined }), ...records],
-    decisions,
   }
 }

@@ -4,7 +4,7 @@ import type { AutopilotConfig } from '../../config/autopilot-config.ts'
 import type { ControllerState } from '../controller/state.ts'
 import type { Intent } from '../controller/types.ts'
 import { type Demotion, storedDemotions } from '../image/demotions.ts'
-import { autopilotFeature, isFsync } from './stored.ts'
+import { isFsync } from './stored.ts'
 
 /**
  * How long a broker must serve before it takes work from a healthy one, and how long a silent
@@ -36,8 +36,6 @@ export interface Member {
   readonly demotion?: Demotion | undefined
   /** Whether it has kept all that it has acknowledged, also through a crash. */
   readonly isDurable: boolean
-  /** Whether it runs a release without the autopilot. */
-  readonly isOld: boolean
 }
 
 /** The members by id, in ascending order. */
@@ -123,7 +121,6 @@ export class Attendance {
         isFull: heartbeats.isCordoned(id),
         demotion: storedDemotions(image).find(({ brokerId }) => brokerId === id),
         isDurable: broker?.features.some(isFsync) ?? false,
-        isOld: broker?.features.every(({ name }) => name !== autopilotFeature.name) ?? false,
       })
     }
     return members

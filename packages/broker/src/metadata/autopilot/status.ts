@@ -5,7 +5,7 @@ import { demotedBrokers } from '../image/demotions.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { noLeader } from '../records/records.ts'
 import { holdersOfOffline, notReleased } from './repair.ts'
-import { autopilotFeature, storedAutopilot } from './stored.ts'
+import { storedAutopilot } from './stored.ts'
 
 /** Undefined if the autopilot is off. */
 export function autopilotStatus(
@@ -42,21 +42,12 @@ export class AutopilotReadiness {
   readonly name = 'autopilot readiness'
   readonly #brokerId: number
   readonly #self: { readonly brokerEpoch: number }
-  readonly #awaitsCopies: (image: MetadataImage) => string | undefined
   #hasBeenReady = false
   /** The controller's response can unfence the broker before its own metadata does. */
   #reason: string | undefined = noRole
 
-  /**
-   * `self.brokerEpoch` is -1 until the metadata has reached this process's registration.
-   * `awaitsCopies` stands in for the verdict of a controller of release 0.3.0.
-   */
-  constructor(
-    brokerId: number,
-    self: { readonly brokerEpoch: number },
-    awaitsCopies: (image: MetadataImage) => string | undefined = () => undefined,
-  ) {
-    this.#awaitsCopies = awaitsCopies
+  /** `self.brokerEpoch` is -1 until the metadata has reached this process's registration. */
+  constructor(brokerId: number, self: { readonly brokerEpoch: number }) {
     this.#brokerId = brokerId
     this.#self = self
   }
@@ -83,17 +74,12 @@ export class AutopilotReadiness {
         : 'it is about to take over from a broker that does not respond'
     }
     if (this.#hasBeenReady) return undefined
-    // After a rollback, the roles may be stale, because the controller has no autopilot.
-    for (const { features } of image.cluster.brokers.values()) {
-      if (!features.some(({ name }) => name === autopilotFeature.name)) return undefined
-    }
     const known = arrivals ? [...arrivals.established, ...arrivals.recent] : [...data, ...standby]
     if (!known.includes(this.#brokerId) || away.some(({ brokerId }) => brokerId === this.#brokerId))
       return noRole
     if (needed.length > 0)
       return `the autopilot is restoring redundancy on broker ${needed.join(', ')}`
-    if (arrivals === undefined) return this.#awaitsCopies(image)
-    if (copying.length === 0 || !arrivals.recent.includes(this.#brokerId)) return undefined
+    if (copying.length === 0 || !arrivals?.recent.includes(this.#brokerId)) return undefined
     const obstacles = blocked.map(({ action, reason }) => `; ${action}: ${reason}`).join('')
     return (
       awaitedPartition(image) ??

@@ -1,13 +1,15 @@
 // What the autopilot keeps in the metadata, so that it outlives a controller and every broker can
-// report it. The values are configs of a broker resource that no request can name. Earlier releases
-// carry such configs along without reading them, so no feature level is needed.
+// report it. The values are configs of a broker resource that no request can name.
 
 import type { MetadataImage } from '../image/image.ts'
 import type { ConfigRecord, FeatureRange } from '../records/records.ts'
 
 export const autopilotResource = 'autopilot'
 
-/** A broker lists this in its registration if it has the autopilot. It is never finalized. */
+/**
+ * Every broker lists this in its registration, because the autopilot of the previous release waits
+ * while one does not. It is never finalized.
+ */
 export const autopilotFeature: FeatureRange = { name: 'klamm.autopilot', minLevel: 0, maxLevel: 1 }
 
 /**
@@ -33,7 +35,7 @@ export interface Roles {
   readonly away: readonly { readonly brokerId: number; readonly sinceMs: number }[]
   /** How many brokers a new cluster waits for; 0 once they have come. */
   readonly awaited: number
-  // A controller of release 0.3.0 writes roles without the fields below.
+  // Roles that release 0.3.0 has stored lack the fields below.
   /**
    * The brokers that have announced a stop or a departure, until they serve again. A stopping
    * broker learns from this whether the cluster goes on, and a new controller that they have not

@@ -1,10 +1,8 @@
 // CreateAcls and DeleteAcls (KIP-140, KIP-290).
 
-import { levels } from '@klamm/protocol/levels'
 import { problemWithHost } from '../acls/hosts.ts'
 import { aclBytes } from '../image/image-bytes.ts'
 import { type Acl, type AclPatternType, anyName, clusterResource } from '../records/acl.ts'
-import { klammVersion } from '../records/features.ts'
 import type { MetadataRecord } from '../records/records.ts'
 import { MetadataRoom } from './metadata-room.ts'
 import { type ControllerState, noError, refused } from './state.ts'
@@ -22,8 +20,6 @@ export function createAcls(
   acls: readonly Acl[],
 ): Outcome<readonly ItemResult[]> {
   const { image } = state
-  const problem = problemWithLevel(image.featureLevel(klammVersion))
-  if (problem !== undefined) return { records: [], reply: acls.map(() => problem) }
   const records = new Map<string, MetadataRecord>()
   const memory = new MetadataRoom(state)
   let room = maxAcls - image.acls.size
@@ -47,10 +43,6 @@ export function deleteAcls(
   { image }: ControllerState,
   filters: readonly AclFilter[],
 ): Outcome<readonly DeletedAcls[]> {
-  const problem = problemWithLevel(image.featureLevel(klammVersion))
-  if (problem !== undefined) {
-    return { records: [], reply: filters.map(() => ({ ...problem, acls: [] })) }
-  }
   const all = image.acls.all()
   const deleted = new Set<Acl>()
   const reply = filters.map((filter): DeletedAcls => {
@@ -85,12 +77,6 @@ function isOther(asked: string | undefined, value: string): boolean {
 const covers: { readonly [P in AclPatternType]: (pattern: string, name: string) => boolean } = {
   literal: pattern => pattern === anyName,
   prefixed: (pattern, name) => name.startsWith(pattern),
-}
-
-function problemWithLevel(level: number): ItemResult | undefined {
-  if (level >= levels.acls) return undefined
-  const message = `ACLs require ${klammVersion}=${levels.acls}: run klamm cluster upgrade.`
-  return refused('UNSUPPORTED_VERSION', message)
 }
 
 function problemWithAcl({ resourceType, resourceName, principal, host }: Acl): string | undefined {

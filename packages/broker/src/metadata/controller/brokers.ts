@@ -2,6 +2,7 @@
 
 import { isFsync } from '../autopilot/stored.ts'
 import type { BrokerImage } from '../image/cluster.ts'
+import { supportsLevel } from '../records/features.ts'
 import { type MetadataRecord, noLeader, type RegisterBrokerRecord } from '../records/records.ts'
 import {
   type BrokerTransitions,
@@ -136,11 +137,8 @@ function problemWithFeatures(
   request: RegisterBrokerRequest,
 ): ItemResult | undefined {
   for (const [name, level] of finalized) {
-    const range = request.features.find(feature => feature.name === name)
-    const minLevel = range?.minLevel ?? 0
-    const maxLevel = range?.maxLevel ?? 0
-    if (minLevel <= level && level <= maxLevel) continue
-    const message = `Feature ${name} is at level ${level}, but the broker supports only ${minLevel}-${maxLevel}.`
+    if (supportsLevel(request.features, name, level)) continue
+    const message = `Feature ${name} is at level ${level}, which the broker does not support.`
     return refused('UNSUPPORTED_VERSION', message)
   }
   return undefined

@@ -1,9 +1,7 @@
 // AlterClientQuotas (KIP-546): per-broker quotas for users, client ids and IP addresses.
 
-import { levels } from '@klamm/protocol/levels'
 import { addressOf } from '../../config/addresses.ts'
 import { quotaBytes } from '../image/image-bytes.ts'
-import { klammVersion } from '../records/features.ts'
 import {
   type ClientQuotaRecord,
   type QuotaEntityPart,
@@ -43,10 +41,6 @@ export function alterClientQuotas(
   validateOnly: boolean,
 ): Outcome<readonly ItemResult[]> {
   const { image } = state
-  if (image.featureLevel(klammVersion) < levels.clientQuotas) {
-    const message = `Quotas require ${klammVersion}=${levels.clientQuotas}: run klamm cluster upgrade.`
-    return { records: [], reply: alterations.map(() => refused('UNSUPPORTED_VERSION', message)) }
-  }
   const records: ClientQuotaRecord[] = []
   const seen = new Set<string>()
   const room = new MetadataRoom(state)

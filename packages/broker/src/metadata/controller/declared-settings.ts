@@ -22,7 +22,7 @@ export function problemWithRevision(before: Values, values: Values): ItemResult 
   return refused('INVALID_UPDATE_VERSION', message)
 }
 
-/** The request still succeeds: a client before 0.6.0 could otherwise not open the queue. */
+/** The request still succeeds: a tool that writes back all configs could otherwise change none. */
 export function withOverrides(before: Values, values: Values): Values {
   const text = before.get(declaredConfig)
   if (text === undefined || values.get(declaredConfig) !== text) return values

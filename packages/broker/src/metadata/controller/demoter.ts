@@ -2,7 +2,6 @@
 // monotonic clock of one controller. A new controller starts from zero, so a probation can end
 // late, but never early.
 
-import { levels } from '@klamm/protocol/levels'
 import { brokerValue, configuredValue } from '../../config/effective.ts'
 import { isTrue, numberOf } from '../../config/topic-config.ts'
 import {
@@ -17,7 +16,7 @@ import {
 } from '../image/demotions.ts'
 import { clusterLayers } from '../image/effective-config.ts'
 import type { MetadataImage } from '../image/image.ts'
-import { klammVersion } from '../records/features.ts'
+import { hasRequiredLevels } from '../records/features.ts'
 import type { MetadataRecord } from '../records/records.ts'
 import { moveLoad } from './move-load.ts'
 import { type ControllerState, layersOf } from './state.ts'
@@ -59,7 +58,7 @@ const lastingMs = 30_000
 const hungMs = 5_000
 
 export function isDemotionOn(image: MetadataImage, configs: ReadonlyMap<string, string>): boolean {
-  if (image.featureLevel(klammVersion) < levels.demotion) return false
+  if (!hasRequiredLevels(image)) return false
   return isTrue(brokerValue('klamm.demotion.enable', clusterLayers(image, configs)))
 }
 

@@ -1,11 +1,9 @@
 import { expect, test } from 'vitest'
 import {
-  consumerGroupsEnabled,
-  groupVersion,
+  hasRequiredLevels,
   klammVersion,
+  requiredLevels,
   supportedFeatures,
-  transactionsEnabled,
-  transactionVersion,
 } from '../records/features.ts'
 import { TestCluster } from '../testing/test-cluster.ts'
 import type { FeatureUpdate } from './types.ts'
@@ -57,31 +55,20 @@ test('an unsupported feature or level fails the whole request', () => {
   expect(c.controller.updateFeatures([known, known], false).reply.message).toContain('once')
 })
 
-test('operations that need a feature level are rejected until it is finalized', () => {
+test('a stopped broker does not prevent the required levels, and then stays fenced', () => {
   const c = new TestCluster()
-  const quota = {
-    entity: [{ type: 'user', name: 'u' }],
-    changes: [{ key: 'producer_byte_rate', value: 1 }],
-  }
-  const alter = () => c.commit(c.controller.alterClientQuotas([quota], false))[0]?.error
-  expect(alter()).toBe('UNSUPPORTED_VERSION')
-  expect(update(c, 1)).toBe('NONE')
-  expect(alter()).toBe('NONE')
-})
-
-test('transactions and consumer groups stay off until every broker supports them', () => {
-  const c = new TestCluster()
-  const enabled = () => [transactionsEnabled, consumerGroupsEnabled].map(is => is(c.image))
-  c.register(1, { features: [...supportedFeatures] })
-  c.register(2, { incarnation: 7, ...knowing(2) })
-  expect(update(c, 1, { name: transactionVersion })).toContain('Broker 2 does not support')
-  expect(enabled()).toEqual([false, false])
-  c.register(2, { incarnation: 7, features: [...supportedFeatures] })
-  expect(update(c, 1, { name: transactionVersion })).toBe('NONE')
-  expect(enabled()).toEqual([true, false])
-  expect(update(c, 1, { name: groupVersion })).toBe('NONE')
-  for (const { name, maxLevel } of supportedFeatures)
-    expect(update(c, maxLevel, { name })).toBe('NONE')
-  expect(enabled()).toEqual([true, true])
-  expect(c.register(3, knowing(2)).error).toBe('UNSUPPORTED_VERSION')
+  const updates = requiredLevels.map(
+    ({ name, level }) => ({ name, level, direction: 'up' }) as const,
+  )
+  const raise = () => c.commit(c.controller.updateFeatures(updates, false)).message
+  c.register(1, { features: supportedFeatures })
+  c.register(2, knowing(2))
+  c.heartbeat(2)
+  expect(raise()).toContain('Broker 2 does not support')
+  c.kill([2])
+  expect([raise(), hasRequiredLevels(c.image)]).toEqual([undefined, true])
+  expect(c.heartbeat(2)).toMatchObject({ error: 'STALE_BROKER_EPOCH', isFenced: true })
+  expect(c.register(2, knowing(2)).error).toBe('UNSUPPORTED_VERSION')
+  c.register(2, { features: supportedFeatures })
+  expect(c.heartbeat(2).isFenced).toBe(false)
 })

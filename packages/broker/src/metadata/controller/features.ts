@@ -1,7 +1,8 @@
 // UpdateFeatures (KIP-584): finalizes feature levels that all brokers support.
 
-import { supportedFeatures } from '../records/features.ts'
-import type { FeatureLevelRecord, FeatureRange } from '../records/records.ts'
+import type { BrokerImage } from '../image/cluster.ts'
+import { requiredLevels, supportedFeatures, supportsLevel } from '../records/features.ts'
+import type { FeatureLevelRecord, MetadataRecord } from '../records/records.ts'
 import { type ControllerState, noError, refused, repeated } from './state.ts'
 import type { FeatureUpdate, ItemResult, Outcome } from './types.ts'
 
@@ -24,7 +25,25 @@ export function updateFeatures(
       records.push({ kind: 'featureLevel', name, level })
     }
   }
-  return { records: validateOnly ? [] : records, reply: noError }
+  if (validateOnly) return { records: [], reply: noError }
+  const outdated = [...state.image.cluster.brokers.values()].filter(({ features }) =>
+    records.some(({ name, level }) => !supportsLevel(features, name, level)),
+  )
+  return { records: [...records, ...outdated.map(lockedOut)], reply: noError }
+}
+
+/**
+ * A fenced broker may still run. Controllers of all releases keep one in controlled shutdown fenced
+ * until it registers again, which it can do only with a release that supports the levels.
+ */
+function lockedOut({ id, epoch }: BrokerImage): MetadataRecord {
+  return {
+    kind: 'brokerChange',
+    brokerId: id,
+    brokerEpoch: epoch,
+    fenced: undefined,
+    inControlledShutdown: true,
+  }
 }
 
 function problemWith(
@@ -33,11 +52,12 @@ function problemWith(
 ): string | undefined {
   const own = supportedFeatures.find(feature => feature.name === name)
   if (own === undefined) return 'Unknown feature.'
-  if (!covers(own, level))
+  if (!supportsLevel(supportedFeatures, name, level))
     return `The controller supports levels ${own.minLevel} to ${own.maxLevel}.`
-  for (const { id, features } of image.cluster.brokers.values()) {
-    const known = features.find(feature => feature.name === name)
-    if (!covers(known ?? unsupportedRange, level))
+  // No broker of this release serves below a required level, so a stopped one must not prevent it.
+  const isRequired = requiredLevels.some(each => each.name === name && each.level === level)
+  for (const { id, features, fenced } of image.cluster.brokers.values()) {
+    if (!supportsLevel(features, name, level) && !(isRequired && fenced))
       return `Broker ${id} does not support this level.`
   }
   const now = image.featureLevel(name)
@@ -46,11 +66,4 @@ function problemWith(
   // Downgrades are not supported, because records that were written at the higher level remain in
   // the metadata log.
   return level < now ? `Downgrading from level ${now} is not supported.` : undefined
-}
-
-/** The level range assumed for a broker that does not support the feature. */
-const unsupportedRange = { minLevel: 0, maxLevel: 0 }
-
-function covers({ minLevel, maxLevel }: Omit<FeatureRange, 'name'>, level: number): boolean {
-  return minLevel <= level && level <= maxLevel
 }

@@ -2,6 +2,7 @@
 // unfenced or shut down.
 
 import type { BrokerImage } from '../image/cluster.ts'
+import { supportsLevel } from '../records/features.ts'
 import { type MetadataRecord, noLeader } from '../records/records.ts'
 import { partitionChangesFor } from './broker-transitions.ts'
 import { fencingRecords } from './brokers.ts'
@@ -12,14 +13,17 @@ import type { HeartbeatReply, HeartbeatRequest, Outcome } from './types.ts'
 /** The broker's state after a heartbeat. */
 type NextState = 'fenced' | 'unfenced' | 'controlledShutdown' | 'shutDown'
 
-/** Fails with STALE_BROKER_EPOCH unless the broker is registered with the request's epoch. */
+/**
+ * Fails with STALE_BROKER_EPOCH unless the broker is registered with the request's epoch, and
+ * supports the cluster's feature levels. Without those, its next registration ends it.
+ */
 export function heartbeat(
   state: ControllerState,
   request: HeartbeatRequest,
   nowMs: number,
 ): Outcome<HeartbeatReply> {
   const broker = state.image.cluster.broker(request.brokerId)
-  if (broker === undefined || broker.epoch !== request.brokerEpoch) {
+  if (broker === undefined || broker.epoch !== request.brokerEpoch || isOutdated(state, broker)) {
     const reply = {
       error: 'STALE_BROKER_EPOCH',
       isCaughtUp: false,
@@ -38,6 +42,12 @@ export function heartbeat(
       shouldShutDown: next === 'shutDown',
     },
   }
+}
+
+function isOutdated({ image }: ControllerState, { fenced, features }: BrokerImage): boolean {
+  return (
+    fenced && [...image.features].some(([name, level]) => !supportsLevel(features, name, level))
+  )
 }
 
 function nextState(

@@ -1,12 +1,9 @@
-// Validates the topic and group configs that set up queues and dead-letter topics. They are checked
-// against each other and against the cluster's feature levels.
+// Validates the topic and group configs that set up queues and dead-letter topics.
 
-import { levels } from '@klamm/protocol/levels'
 import { excerpt, listOf } from '../../config/definition.ts'
 import { brokerValue, topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
 import { replicaMarks } from '../autopilot/topic-policy.ts'
-import { klammVersion } from '../records/features.ts'
 import { configDefinition } from './config-schema.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
 import { isInternalTopic, problemWithTopicName } from './topic-names.ts'
@@ -16,15 +13,6 @@ type Values = ReadonlyMap<string, string>
 
 /** Maximum priority levels of a queue. Each level is a topic that every consumer fetches from. */
 const maxPriorityTopics = 10
-
-const laterLevels = new Map([
-  ['klamm.state', levels.state],
-  ['klamm.declared', levels.declarations],
-  ['klamm.declared.retention', levels.declarations],
-  ['klamm.queue.origin', levels.queueOrigin],
-])
-
-const jobStoreConfigs = /^klamm\.(queue\.(store|name|upgraded)$|concurrency$|groups\.|history\.)/
 
 /**
  * Validates the queue configs of a topic or group against each other. `values` are its configs
@@ -57,14 +45,6 @@ function problemWithChange(
   value: string,
 ): string | undefined {
   if (replicaMarks.includes(name)) return undefined
-  const otherLevel = jobStoreConfigs.test(name) ? levels.stores : levels.queues
-  const level = laterLevels.get(name) ?? otherLevel
-  if (name.startsWith('klamm.') && state.image.featureLevel(klammVersion) < level) {
-    return (
-      `${name} requires the feature ${klammVersion} at level ${level} or higher. ` +
-      'Run `klamm cluster upgrade` once all brokers run this release.'
-    )
-  }
   if (name.startsWith('klamm.') && type === 'topic' && isInternalTopic(resourceName)) {
     return `${name} cannot be set on the internal topic ${resourceName}`
   }
@@ -132,8 +112,7 @@ function upgradeConflict(
   const isUpgrade = exists && isTrue(values.get(store)) && !isTrue(before.get(store))
   // The records of a topic that was no queue all become jobs.
   const wasOrdinary = nameOf(before.get(group)) === undefined
-  if (isUpgrade && wasOrdinary && state.image.featureLevel(klammVersion) >= levels.takeover)
-    return undefined
+  if (isUpgrade && wasOrdinary) return undefined
   if (isUpgrade && !isTrue(values.get(upgraded))) {
     return `${store} cannot be turned on for an existing topic; run klamm queue upgrade ${topic}`
   }

@@ -1,11 +1,9 @@
 // The topic of the schema registry, and the topic configs that depend on the registry. `_schemas`
 // is an ordinary topic, which another registry can own, unless it has `schemaStoreConfig`.
 
-import { levels } from '@klamm/protocol/levels'
 import { topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
 import type { MetadataImage } from '../image/image.ts'
-import { klammVersion } from '../records/features.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
 import { isInternalTopic, schemasTopic } from './topic-names.ts'
 import type { ItemResult } from './types.ts'
@@ -43,15 +41,9 @@ export function problemWithSchemaConfigs(
   return problem === undefined ? undefined : refused('INVALID_CONFIG', problem)
 }
 
-function clusterProblem({ image, options }: ControllerState, name: string): string | undefined {
-  if (!options.hasSchemaRegistry) {
-    return `${name} needs the schema registry: start the brokers with the "schemaRegistry" option`
-  }
-  if (image.featureLevel(klammVersion) >= levels.schemaRegistry) return undefined
-  return (
-    `${name} requires the feature ${klammVersion} at level ${levels.schemaRegistry} or higher. ` +
-    'Run `klamm cluster upgrade` once all brokers run this release.'
-  )
+function clusterProblem({ options }: ControllerState, name: string): string | undefined {
+  if (options.hasSchemaRegistry) return undefined
+  return `${name} needs the schema registry: start the brokers with the "schemaRegistry" option`
 }
 
 function validationProblem(topic: string, values: Values): string | undefined {

@@ -1,11 +1,9 @@
 // AlterUserScramCredentials (KIP-554). The controller never sees passwords.
 
-import { levels } from '@klamm/protocol/levels'
 import { brokerValue } from '../../config/effective.ts'
 import { isTrue } from '../../config/topic-config.ts'
 import { superUsersIn } from '../acls/super-users.ts'
 import { credentialBytes } from '../image/image-bytes.ts'
-import { klammVersion } from '../records/features.ts'
 import { type MetadataRecord, scramMechanisms } from '../records/records.ts'
 import { MetadataRoom } from './metadata-room.ts'
 import { type ControllerState, layersOf, noError, refused } from './state.ts'
@@ -48,14 +46,6 @@ export function alterScramCredentials(
 ): Outcome<readonly AlteredUser[]> {
   const { image } = state
   const byUser = Map.groupBy(alterations, ({ user }) => user)
-  if (image.featureLevel(klammVersion) < levels.users) {
-    const message = `Users require ${klammVersion}=${levels.users}: run klamm cluster upgrade.`
-    const reply = [...byUser.keys()].map(user => ({
-      user,
-      ...refused('UNSUPPORTED_VERSION', message),
-    }))
-    return { records: [], reply }
-  }
   const problem = image.users.hasEverHadUsers ? undefined : problemWithFirstUser(state)
   if (problem !== undefined) {
     const refusal = refused('POLICY_VIOLATION', problem)

@@ -1,11 +1,9 @@
 // Tiered topics (KIP-405): which configs they may have, and how their tiers change.
 
-import { levels } from '@klamm/protocol/levels'
 import { listOf } from '../../config/definition.ts'
 import { topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf, numberOf } from '../../config/topic-config.ts'
 import type { MetadataImage } from '../image/image.ts'
-import { klammVersion } from '../records/features.ts'
 import type { ConfigRecord, PartitionTierRecord, Tier } from '../records/records.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
 import { isInternalTopic } from './topic-names.ts'
@@ -81,15 +79,9 @@ export function problemWithTierConfigs(
   return problem === undefined ? undefined : refused('INVALID_CONFIG', problem)
 }
 
-function clusterProblem({ image, options }: ControllerState): string | undefined {
-  if (!options.hasObjectStore) {
-    return `${enable} needs an object store: start the brokers with the "backup" option`
-  }
-  if (image.featureLevel(klammVersion) >= levels.backup) return undefined
-  return (
-    `${enable} requires the feature ${klammVersion} at level ${levels.backup} or higher. ` +
-    'Run `klamm cluster upgrade` once all brokers run this release.'
-  )
+function clusterProblem({ options }: ControllerState): string | undefined {
+  if (options.hasObjectStore) return undefined
+  return `${enable} needs an object store: start the brokers with the "backup" option`
 }
 
 function topicProblem(state: ControllerState, topic: string, values: Values): string | undefined {

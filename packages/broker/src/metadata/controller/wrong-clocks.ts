@@ -1,9 +1,7 @@
 // Stores which clocks differ, and moves leaderships off a broker whose clock the others outvote. A
 // leader's clock decides when jobs are due and when records expire.
 
-import { levels } from '@klamm/protocol/levels'
 import { clockSkewsRecord, outvotedBrokers, storedClockSkews } from '../image/clock-skews.ts'
-import { klammVersion } from '../records/features.ts'
 import type { MetadataRecord } from '../records/records.ts'
 import type { ClockReadings } from './clock-readings.ts'
 import { moveLoad } from './move-load.ts'
@@ -17,7 +15,6 @@ export function withClockRecords(
   records: readonly MetadataRecord[],
 ): readonly MetadataRecord[] {
   const { image, heartbeats } = state
-  if (image.featureLevel(klammVersion) < levels.clockSkew) return records
   const { brokers } = image.cluster
   const running = [...brokers.values()].flatMap(({ id, epoch }) =>
     heartbeats.isAlive(id, epoch, nowMs) && !heartbeats.hasEnded(id) ? id : [],

@@ -1,9 +1,7 @@
 // Keeps the copy of a queue's topic from being a queue. A tool such as MirrorMaker copies records
 // and configs, but not the state of the jobs, so completed and cancelled ones would run.
 
-import { levels } from '@klamm/protocol/levels'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
-import { klammVersion } from '../records/features.ts'
 import type { MetadataImage } from './image.ts'
 
 type Values = ReadonlyMap<string, string>
@@ -20,7 +18,7 @@ export function reportedConfigs(image: MetadataImage, topic: string): Values {
   const values = image.configs.of('topic', topic)
   const queue = nameOf(values.get(scheduleTarget)) ?? topic
   const isOfStore = isTrue(image.configs.of('topic', queue).get(store))
-  if (!isOfStore || image.featureLevel(klammVersion) < levels.queueOrigin) return values
+  if (!isOfStore) return values
   return new Map([...values, [origin, image.topics.byName(topic)?.id ?? '']])
 }
 

@@ -1,7 +1,7 @@
 // Feature levels (KIP-584): functionality that a cluster can use only once all brokers support it.
 
 import { levels, newestLevel } from '@klamm/protocol/levels'
-import type { FeatureRange } from './records.ts'
+import type { FeatureLevelRecord, FeatureRange } from './records.ts'
 
 /**
  * The feature whose level is the version of the metadata log format. A broker must stop when it
@@ -30,7 +30,10 @@ export const shareVersion = 'share.version'
  */
 const metadataVersion = { name: 'metadata.version', minLevel: 25, maxLevel: 25 }
 
-/** The levels that this release supports. New clusters start at the highest. */
+/**
+ * The levels that this release supports. New clusters start at the highest. A range begins at 0,
+ * because a broker must register before it can raise a cluster to `requiredLevels`.
+ */
 export const supportedFeatures: readonly FeatureRange[] = [
   { name: klammVersion, minLevel: 0, maxLevel: newestLevel },
   { name: transactionVersion, minLevel: 0, maxLevel: 2 },
@@ -39,17 +42,39 @@ export const supportedFeatures: readonly FeatureRange[] = [
   metadataVersion,
 ]
 
+/**
+ * The levels that the code takes for granted. A broker serves no cluster below them. They must not
+ * exceed what the previous release supports, or a rollback to it would be impossible.
+ */
+export const requiredLevels: readonly FeatureLevelRecord[] = Object.entries({
+  [klammVersion]: 8,
+  [transactionVersion]: 2,
+  [groupVersion]: 1,
+  [shareVersion]: 2,
+  [metadataVersion.name]: 25,
+}).map(([name, level]) => ({ kind: 'featureLevel', name, level }))
+
 /** The part of `MetadataImage` that returns finalized feature levels. */
 interface Levels {
   featureLevel(name: string): number
 }
 
-export function transactionsEnabled(image: Levels): boolean {
-  return image.featureLevel(transactionVersion) >= 1
+export function missingLevels(image: Levels): FeatureLevelRecord[] {
+  return requiredLevels.filter(({ name, level }) => image.featureLevel(name) < level)
 }
 
-export function consumerGroupsEnabled(image: Levels): boolean {
-  return image.featureLevel(groupVersion) >= 1
+/** False only while a broker starts, and so before it leads a partition or serves a client. */
+export function hasRequiredLevels(image: Levels): boolean {
+  return requiredLevels.every(({ name, level }) => image.featureLevel(name) >= level)
+}
+
+export function supportsLevel(
+  ranges: readonly FeatureRange[],
+  name: string,
+  level: number,
+): boolean {
+  const range = ranges.find(each => each.name === name)
+  return (range?.minLevel ?? 0) <= level && level <= (range?.maxLevel ?? 0)
 }
 
 export function shareGroupsEnabled(image: Levels): boolean {

@@ -69,7 +69,6 @@ export class PilotedCluster extends TestCluster {
     ids: readonly number[],
     options: {
       zone?: string
-      isOld?: boolean
       disk?: string
       fsync?: boolean
       hasCrashed?: boolean
@@ -84,7 +83,7 @@ export class PilotedCluster extends TestCluster {
       const finalized = [...this.image.features].map(([name, level]) => {
         return { name, minLevel: 0, maxLevel: level }
       })
-      const features = options.isOld ? finalized : [...finalized, autopilotFeature]
+      const features = [...finalized, autopilotFeature]
       if (options.fsync) features.push(fsyncFeature)
       const previousBrokerEpoch = options.hasCrashed ? -1 : this.brokerEpoch(id)
       const { error } = this.register(id, { zone, features, logDirs: [disk], previousBrokerEpoch })

@@ -8,7 +8,6 @@ import type { PeerMonitor } from '../../demotion/peer-monitor.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { MetadataPublisher } from '../../metadata/publisher.ts'
 import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
-import type { LevelWaits } from '../../metrics/level-waits.ts'
 import type { BrokerMemory } from '../../metrics/memory-refusals.ts'
 import type { PartitionManager } from '../../partition/partition-manager.ts'
 import type { Quorum } from '../../quorum/quorum.ts'
@@ -28,7 +27,6 @@ export interface BrokerContext {
   /** Confirms with the controller that this broker is not fenced; see Registration. */
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly memory: BrokerMemory
-  readonly levelWaits: LevelWaits
   readonly onFailure: (error: unknown) => void
 }
 

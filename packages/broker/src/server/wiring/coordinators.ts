@@ -29,7 +29,7 @@ import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { schemasTopicSpec } from '../../schema-registry/topic-spec.ts'
-import { hasCaughtUp, type WiringContext } from './context.ts'
+import type { WiringContext } from './context.ts'
 
 export function coordinatorContext({
   env,
@@ -77,7 +77,6 @@ export function createTransactions(
     ...shared,
     config: isDefault ? withoutSkippedTime(config, 'idExpirationMs', env.clock) : config,
     producerIds,
-    hasCaughtUp: () => hasCaughtUp(context),
     writeMarkers: (brokerId, body, signal) => send(brokerId, WriteTxnMarkers, 2, body, signal),
   })
 }

@@ -7,6 +7,7 @@ import type { MetadataPublisher } from '../../metadata/publisher.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { PeerChannels } from '../../network/peer-channels.ts'
 import { LastContact } from '../../quorum/last-contact.ts'
+import { LevelRaise } from '../../quorum/level-raise.ts'
 import { Quorum } from '../../quorum/quorum.ts'
 import type { BrokerStores } from '../../storage/broker-stores.ts'
 import type { BrokerListeners } from '../broker-listeners.ts'
@@ -62,6 +63,22 @@ export function createQuorum(
     publishers,
     onController: () => controllerChannel.controllerChanged(),
     onPacket: packet => later.peerMonitor.observe(packet),
+    onFailure,
+  })
+}
+
+export function createLevelRaise(
+  { env, times, image, later, onFailure }: WiringContext,
+  controller: ControllerChannel,
+): LevelRaise {
+  return new LevelRaise({
+    clock: env.clock,
+    log: env.log,
+    controller,
+    image,
+    publishedEpoch: () => later.partitions.brokerEpoch,
+    quorumTerm: () => later.quorum.status.term,
+    sessionTimeoutMs: times.sessionTimeoutMs,
     onFailure,
   })
 }

@@ -1,10 +1,9 @@
 // Constructs the components that store and replicate partitions.
 
-import { levels } from '@klamm/protocol/levels'
 import { brokerValue, configuredValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
 import type { MetadataPublisher } from '../../metadata/publisher.ts'
-import { klammVersion } from '../../metadata/records/features.ts'
+import { hasRequiredLevels } from '../../metadata/records/features.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { PeerChannels } from '../../network/peer-channels.ts'
 import type { Partition, PartitionOptions } from '../../partition/partition.ts'
@@ -36,13 +35,12 @@ export function createDiskMonitor(context: WiringContext, stores: BrokerStores):
   })
 }
 
-/** Switches the journal on when the cluster can no longer return to a release without it. */
+/** Until the levels are raised, the broker may have to return to a release without the journal. */
 export function journalSwitch(context: WiringContext, stores: BrokerStores): MetadataPublisher {
   return {
     name: 'journal',
     publish: ({ after }) => {
-      if (after.featureLevel(klammVersion) < levels.journal) return
-      stores.allowJournal().catch(context.onFailure)
+      if (hasRequiredLevels(after)) stores.allowJournal().catch(context.onFailure)
     },
   }
 }
@@ -60,7 +58,6 @@ export function createReplication(
     options,
     times,
     sizes,
-    image,
     layers,
     later,
     brokerEpoch,
@@ -81,7 +78,6 @@ export function createReplication(
     staticConfigs: options.config,
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
-    mayPush: () => image().featureLevel(klammVersion) >= levels.pushReplication,
     replicaLagTimeMaxMs: () => numberOf(brokerValue('replica.lag.time.max.ms', layers()) ?? ''),
     partition: (topicId, index) => later.partitions.get(topicId, index),
     // This broker must not act as the leader of a partition that it no longer leads. So ask the

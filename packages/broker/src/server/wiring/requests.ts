@@ -2,7 +2,7 @@
 // the dispatcher.
 
 import { shardPartition } from '@klamm/base'
-import { AddPartitionsToTxn } from '@klamm/protocol'
+import { AddPartitionsToTxn, KafkaError } from '@klamm/protocol'
 import { handlers } from '../../apis/index.ts'
 import type { BrokerServices } from '../../apis/services.ts'
 import { kafkaVersionOf } from '../../config/kafka-versions.ts'
@@ -11,8 +11,8 @@ import { ParkedFetches } from '../../fetch/parked-fetches.ts'
 import {
   auditTopic,
   clusterLayers,
+  hasRequiredLevels,
   noLeader,
-  transactionsEnabled,
   transactionsTopic,
 } from '../../metadata/index.ts'
 import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
@@ -84,7 +84,7 @@ export function createTransactionVerifier(
     clock: env.clock,
     coordinatorOf(transactionalId) {
       const partitions = image().topics.byName(transactionsTopic)?.partitions
-      if (partitions === undefined || !transactionsEnabled(image())) return undefined
+      if (partitions === undefined) return undefined
       const home = partitions[shardPartition(transactionalId, partitions.length)]
       if (home === undefined || home.leader === noLeader) return undefined
       return { brokerId: home.leader, coordinatorEpoch: home.leaderEpoch }
@@ -226,8 +226,7 @@ function createServices(
     hasCaughtUp: () => hasCaughtUp({ brokerEpoch, image }),
     controller: quorum.controller,
     quorumStatus: () => quorum.status,
-    notices: () => healthNotices(options, image(), context.levelWaits, context.later.disk),
-    levelWaits: context.levelWaits,
+    notices: () => healthNotices(options, image(), context.later.disk),
     changeVoters: (change, signal) => quorum.changeVoters(change, signal),
     partitions: new PartitionLookup({
       image,
@@ -250,6 +249,10 @@ function createServices(
     staticConfigs: config,
     advertisedApis: advertised(handlers),
     versionLimit: kafkaVersion && new VersionLimit(kafkaVersion, handlers),
-    handleEnvelope: (frame, request) => later.dispatch.handleForwarded(frame, request),
+    // A broker of an older release may forward a request whose records it could not read.
+    handleEnvelope: (frame, request) =>
+      hasRequiredLevels(image())
+        ? later.dispatch.handleForwarded(frame, request)
+        : Promise.reject(new KafkaError('NOT_CONTROLLER', 'the feature levels are being raised')),
   }
 }
