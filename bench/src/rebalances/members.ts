@@ -18,14 +18,12 @@ type Handle = (value: Buffer | null) => Promise<void> | void
 /** Resolves with a function that closes the member gracefully. */
 type Join = (subscription: Subscription, handle: Handle) => Promise<() => Promise<void>>
 
-function klamm(defaults?: '0.8'): Join {
-  return async ({ brokers, groupId, topic }, handle) => {
-    const built: typeof Client = createRequire(`${installationOf('klamm')}/`)('klamm')
-    const kafka = new built.Kafka({ brokers, defaults })
-    const consumer = kafka.consumer({ groupId, topics: [topic], fromBeginning: true })
-    void consumer.run({ eachMessage: ({ value }) => handle(value) })
-    return () => consumer.close()
-  }
+const klamm: Join = async ({ brokers, groupId, topic }, handle) => {
+  const built: typeof Client = createRequire(`${installationOf('klamm')}/`)('klamm')
+  const kafka = new built.Kafka({ brokers })
+  const consumer = kafka.consumer({ groupId, topics: [topic], fromBeginning: true })
+  void consumer.run({ eachMessage: ({ value }) => handle(value) })
+  return () => consumer.close()
 }
 
 const kafkajs: Join = async ({ brokers, groupId, topic }, handle) => {
@@ -72,8 +70,7 @@ const confluent: Join = async ({ brokers, groupId, topic }, handle) => {
 }
 
 export const members = {
-  klamm: klamm('0.8'),
-  'klamm-old-defaults': klamm(),
+  klamm,
   kafkajs,
   platformatic,
   confluent,

@@ -8,7 +8,7 @@ import type { Site } from './site.ts'
 const jobs = { send: { signals: { go: typed<number>() } } }
 const events = { placed: typed<number>() }
 
-async function service(site: Site, options: { defaults?: '0.7'; sendTimeout?: '2s' | false } = {}) {
+async function service(site: Site, options: { sendTimeout?: '2s' | false } = {}) {
   const { kafka: client, lines } = await site.start()
   const mail = defineQueue('mail', { client, jobs, ...options })
   const orders = defineTopic('orders', { client, events, ...options })
@@ -33,7 +33,6 @@ function errorsOf(calls: Promise<unknown>[]): unknown[] {
 
 test.each([
   [{}, 8],
-  [{ defaults: '0.7' }, 0],
   [{ sendTimeout: false }, 0],
 ] as const)('with %j, %i calls reject after 15 s, and may be stored', (options, count) =>
   onSite(async site => {

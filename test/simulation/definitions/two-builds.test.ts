@@ -9,7 +9,6 @@ import { queueName, type Site } from './site.ts'
 
 const before = { ...rate(1_000), schedulers: {} }
 const after = { ...rate(5), schedulers: { nightly } }
-const defaults = '0.7'
 
 async function work(site: Site, options: object) {
   const process = await site.start()
@@ -34,7 +33,7 @@ async function health(site: Site): Promise<string> {
 test(
   'an API or a script of the build before changes nothing, also while the worker is down',
   onSite(async site => {
-    const worker = await work(site, { ...after, defaults })
+    const worker = await work(site, after)
     worker.node.crash()
     const api = await deploy(site, before)
     await api.mail.add('send')
@@ -49,26 +48,27 @@ test(
   }),
 )
 
-test.for([defaults, undefined])("a worker's rollback applies before it works (%s)", given =>
+test(
+  "a worker's rollback applies before it works",
   onSite(async site => {
-    await work(site, { ...after, defaults })
+    await work(site, after)
     await site.operator()
-    const { lines } = await work(site, { ...before, defaults: given })
+    const { lines } = await work(site, before)
     expect(await inEffect(site)).toEqual([1_000])
     await site.sleep(100_000)
     expect(await inEffect(site)).toEqual([1_000])
     expect(lines.join()).not.toContain('this process has none')
-  })(),
+  }),
 )
 
 test(
   "the settings of kafka.queue apply once it has a worker, and an operator's until a deploy",
   onSite(async site => {
-    await work(site, { ...rate(5), defaults })
+    await work(site, rate(5))
     await (await site.start()).kafka.queue(queueName, { ...rate(9), isOverride: false })
     await site.sleep(100_000)
     expect(await inEffect(site)).toEqual([9])
-    await work(site, { ...rate(6), defaults })
+    await work(site, rate(6))
     expect(await inEffect(site)).toEqual([6])
     const plain = await (await site.start()).kafka.queue(queueName, rate(7))
     plain.worker(() => {})
@@ -82,26 +82,9 @@ test(
   onSite(async site => {
     const { kafka: client } = await site.start()
     await deploy(site, before)
-    await defineQueue(queueName, { jobs, client, ...after, defaults }).worker(handlers)
+    await defineQueue(queueName, { jobs, client, ...after }).worker(handlers)
     await site.sleep(100_000)
     expect(await inEffect(site)).toEqual([5, 'nightly'])
-  }),
-)
-
-test(
-  'without the option the API decides, and health warns until a worker has declared again',
-  onSite(async site => {
-    await work(site, after)
-    await deploy(site, after)
-    expect(await health(site)).toBe('')
-    await deploy(site, before)
-    await deploy(site, before)
-    expect(await inEffect(site)).toEqual([1_000])
-    expect(await health(site)).toContain('the scheduler "nightly", the setting "limiter"')
-    await work(site, before)
-    expect(await health(site)).toBe('')
-    await work(site, after)
-    expect(await health(site)).toBe('')
   }),
 )
 

@@ -138,14 +138,11 @@ test('a handler can close a consumer that has hooks', () =>
     expect(await committed()).toEqual({ 0: 1 })
   }))
 
-test.each([
-  ['0.7', 5, 'will apply'],
-  ['0.8', 0, 'is discarded'],
-] as const)('with defaults %s, a seek for a peer’s partition repeats %i', (defaults, count, text) =>
+test('a seek for a peer’s partition is discarded', () =>
   scene(1, async ({ kafka, world, send, sleep }) => {
     using warn = vi.spyOn(SimLogger.prototype, 'warn')
     await send(0, 5)
-    const [first, second] = [kafka.consumer(base), world.client({ defaults }).consumer(base)]
+    const [first, second] = [kafka.consumer(base), world.client().consumer(base)]
     void first.run({ eachMessage })
     await first.caughtUp()
     const handler = vi.fn()
@@ -154,10 +151,9 @@ test.each([
     await second.joined()
     await first.close()
     await sleep(10_000)
-    expect(handler).toHaveBeenCalledTimes(count)
-    expect(warn.mock.calls.filter(([message]) => message.includes(text))).toHaveLength(1)
-  }),
-)
+    expect(handler).toHaveBeenCalledTimes(0)
+    expect(warn.mock.calls.filter(([message]) => message.includes('is discarded'))).toHaveLength(1)
+  }))
 
 test('a fatal error in a partial batch does not make close wait for the other batches', () =>
   scene(2, async ({ kafka, world, send, sleep }) => {
@@ -172,21 +168,7 @@ test('a fatal error in a partial batch does not make close wait for the other ba
     expect(await failure).toMatch('boom')
   }))
 
-test('invalid options whose names 0.7.0 ignored cause only warnings', () =>
-  scene(1, async ({ world, send }) => {
-    using warn = vi.spyOn(SimLogger.prototype, 'warn')
-    await send(0, 3)
-    const kafka = world.client({ defaults: { retries: 3 } as never })
-    const consumer = kafka.consumer({ ...base, onPartitionsLost: null as never })
-    const batches = consumer.batches({ size: 0 })
-    expect((await batches.next()).value?.messages).toHaveLength(3)
-    await batches.return?.()
-    await consumer.run({ maxWait: 5, eachBatch: () => void consumer.close() })
-    const ignored = warn.mock.calls.flatMap(([text]) => /is ignored: (\w+)/.exec(text)?.[1] ?? [])
-    expect(ignored).toEqual(['defaults', 'onPartitionsLost', 'size', 'size'])
-  }))
-
-test('with defaults 0.8, invalid options are refused', () =>
+test('invalid options are refused', () =>
   scene(1, async ({ world }) => {
     const kafka = world.client()
     expect(() => kafka.consumer({ ...base, onPartitionsLost: 1 as never })).toThrow('a function')

@@ -6,11 +6,10 @@ import { z } from 'zod'
 import { eventsOf, scene } from './shop.ts'
 import { event, topic } from './subscriber.ts'
 
-const defaults = '0.7'
-const narrow = { schema: z.number().max(9), defaults } as const
+const narrow = { schema: z.number().max(9) } as const
 
 scene('an event that most instances reject runs in order on the one that accepts it', async s => {
-  await s.deploy({ defaults })
+  await s.deploy()
   const failures: unknown[] = []
   for (let i = 0; i < 7; i++) {
     const { worker } = await s.deploy({ ...narrow, schemaWait: 0 })
@@ -41,9 +40,9 @@ scene('the jobs of a batch, and a signal, wait for the build that accepts them',
   const seen: unknown[] = []
   const start = async (data: z.ZodNumber) => {
     const { kafka: client } = await s.site.start()
-    const mail = defineQueue('mail', { client, defaults, jobs: { send: { data } } })
+    const mail = defineQueue('mail', { client, jobs: { send: { data } } })
     await mail.batchWorker(jobs => void seen.push(...jobs.map(job => job.data)), { size: 5 })
-    const vote = defineQueue('vote', { client, defaults, jobs: { ask: { signals: { n: data } } } })
+    const vote = defineQueue('vote', { client, jobs: { ask: { signals: { n: data } } } })
     await vote.worker({ ask: async (_, { step }) => void seen.push(await step.waitForEvent('n')) })
   }
   await start(narrow.schema)
@@ -60,7 +59,7 @@ scene('the jobs of a batch, and a signal, wait for the build that accepts them',
 scene('an event waits for its version, unless the subscriber does not want it', async s => {
   const events = eventsOf(['placed', 'paid'])
   const next = defineTopic(topic, { client: s.kafka, events, version: 2 })
-  await s.deploy({ defaults })
+  await s.deploy()
   await (await s.deploy({ handles: ['paid'], version: 2 })).worker.close()
   await next.publish('paid', 0, { key: 'k' })
   await s.site.sleep(70_000)
@@ -73,9 +72,9 @@ scene('an event waits for its version, unless the subscriber does not want it', 
 })
 
 for (const [name, build, order] of [
-  ['the new defaults outlast an outage', { defaults }, '0 1'],
-  ['a dead letter can hold its key', { deadLetterHoldsKey: true }, '0 1'],
-  ['a redrive that changes the order warns', { defaults, attempts: 1 }, '1 0'],
+  ['the default attempts outlast an outage', {}, '0 1'],
+  ['a dead letter can hold its key', { deadLetterHoldsKey: true, attempts: 1 }, '0 1'],
+  ['a redrive that changes the order warns', { attempts: 1 }, '1 0'],
 ] as const) {
   scene(name, async s => {
     let isDown = true

@@ -1,15 +1,13 @@
 // Events without a handler: counting them, delivering them late, and dropping them.
 
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { passingLimits } from '../../../packages/broker/src/jobs/rules/passing-over.ts'
 import { subscriptionLimits } from '../../../packages/broker/src/jobs/rules/subscribing.ts'
-import { Site } from '../definitions/site.ts'
-import { startingAtLevel } from '../jobs/first-level.ts'
-import { scene, shopOn } from './shop.ts'
+import { scene } from './shop.ts'
 import { event, startSubscriber, topic } from './subscriber.ts'
 
-const defaults = '0.7'
 const all = { handles: ['placed', 'paid', 'refunded'] }
+const manual = { ...all, deliverLate: false }
 
 function limit<T extends object>(limits: T, values: Partial<T>): void {
   const before = { ...limits }
@@ -23,7 +21,7 @@ scene('the events of a publisher that rolls out first are counted, and delivered
   expect(await s.health()).toContain('3 events without a handler ("paid": 2, "refunded": 1)')
   await expect(s.billing.deliverPassedOver({ events: ['paid'] })).rejects.toThrow('no build has')
   await expect(s.billing.dropPassedOver({ events: [] })).rejects.toThrow('events must be')
-  await s.deploy(all)
+  await s.deploy(manual)
   await s.publish('paid 4')
   expect(await s.billing.deliverPassedOver()).toBe(3)
   await s.site.sleep(3_000)
@@ -34,19 +32,19 @@ scene('the events of a publisher that rolls out first are counted, and delivered
 scene('after rollbacks, only the events of the rollbacks are delivered', async s => {
   await s.deploy({ knows: ['paid'] })
   for (const n of [0, 2]) {
-    const next = await s.deploy(all)
+    const next = await s.deploy(manual)
     await s.publish(`paid ${n}`)
     await next.stop()
     await s.publish(`paid ${n + 1}`)
   }
   expect(await s.health()).not.toContain('replay')
-  await s.deploy({ ...all, defaults })
+  await s.deploy(all)
   expect([s.handled(), await s.health()]).toEqual(['0 2 1! 3!', ''])
 })
 
 scene('the jobs of a crashed build free their keys, and return in order', async s => {
   await s.deploy()
-  ;(await s.deploy({ ...all, defaults })).node.crash()
+  ;(await s.deploy(all)).node.crash()
   await s.publish('paid 0', 'refunded 1', 'placed 2')
   await s.site.sleep(100_000)
   await s.publish('paid 3')
@@ -56,7 +54,7 @@ scene('the jobs of a crashed build free their keys, and return in order', async 
     passedOver: { count: 3 },
   })
   expect(await s.billing.dropPassedOver({ events: ['refunded'] })).toBe(1)
-  await s.deploy({ ...all, defaults })
+  await s.deploy(all)
   expect([s.handled(), await s.health()]).toEqual(['2 0! 3!', ''])
 })
 
@@ -65,11 +63,11 @@ scene('a rollback interrupts a delivery, and new events do not overtake it', asy
   await s.deploy()
   await s.publish('paid 0', 'refunded 1', 'paid 2', 'paid 3', 'refunded 4', 'paid 5')
   await s.billing.pause()
-  await (await s.deploy({ handles: ['paid'], defaults })).stop()
+  await (await s.deploy({ handles: ['paid'] })).stop()
   await s.billing.resume()
   await s.publish('placed 6')
   await s.billing.pause()
-  await s.deploy({ ...all, defaults })
+  await s.deploy(all)
   await s.publish('paid 7')
   await s.billing.resume()
   await s.site.sleep(5_000)
@@ -86,7 +84,7 @@ scene('events are skipped only once all running builds say so', async s => {
   await s.publish('paid 2', 'refunded 3')
   // Knowing a name skips its new events, but only the option drops the earlier ones.
   expect(await s.health()).toContain('1 event without a handler ("paid": 1)')
-  await s.deploy({ ...all, defaults })
+  await s.deploy(all)
   expect(s.handled()).toBe('0!')
 })
 
@@ -119,9 +117,9 @@ scene('any number of names can be delivered and dropped one by one', async s => 
   await s.deploy()
   const messages = Array.from({ length: 1_200 }, (_, i) => event(i, 'k', `n${i % 600}`))
   await s.kafka.producer().send({ topic, messages })
-  await s.deploy({ handles: ['n3', 'n599'], defaults })
+  await s.deploy({ handles: ['n3', 'n599'] })
   await s.billing.dropPassedOver({ events: ['n500'] })
-  await s.deploy({ handles: ['n500', 'n599', 'n400'], defaults })
+  await s.deploy({ handles: ['n500', 'n599', 'n400'] })
   expect(s.handled()).toBe('3! 599! 603! 1199! 400! 1000!')
   expect(await s.billing.describe()).toMatchObject({
     missed: 0,
@@ -133,11 +131,11 @@ scene('after too many rollbacks the oldest events are reported as forgotten', as
   limit(passingLimits, { periods: 1 })
   await s.deploy()
   await s.publish('paid 0')
-  const next = await s.deploy(all)
+  const next = await s.deploy(manual)
   await s.publish('paid 1')
   await next.stop()
   await s.publish('paid 2')
-  await s.deploy({ ...all, defaults })
+  await s.deploy(all)
   expect(s.handled()).toBe('1 2!')
   expect(await s.health()).toContain('no room to remember 1 passed-over event')
 })
@@ -147,7 +145,7 @@ scene('events that the topic has deleted count as missed', async s => {
   await s.publish('paid 0', 'placed 1', 'paid 2', 'refunded 3')
   const admin = s.kafka.admin()
   await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: 2 }] })
-  await s.deploy({ handles: ['paid'], defaults })
+  await s.deploy({ handles: ['paid'] })
   expect([s.handled(), (await s.billing.describe()).missed]).toEqual(['1 2!', 1])
   await admin.deleteTopics({ topics: [topic] })
   await admin.createTopics({ topics: [{ topic }] })
@@ -165,12 +163,12 @@ scene('the repeated record of an outbox is not delivered, however late', async s
     await s.site.sleep(2_000)
   }
   await s.deploy()
-  const next = await s.deploy(all)
+  const next = await s.deploy(manual)
   await send(0)
   await next.stop()
   await send(1, 0, 1, 2)
   await s.site.sleep(130_000)
-  await s.deploy({ ...all, defaults })
+  await s.deploy(all)
   expect([s.handled(), await s.health()]).toEqual(['0 1! 2!', ''])
 })
 
@@ -178,25 +176,10 @@ scene('a replay takes over the events that it reads again', async s => {
   await s.deploy()
   await s.publish('paid 0')
   await s.publish('placed 1', 'paid 2', 'refunded 3')
-  await s.deploy({ handles: ['placed', 'paid'] })
+  await s.deploy({ handles: ['placed', 'paid'], deliverLate: false })
   await s.billing.replay({ from: s.seen[0]?.timestamp ?? 0 })
   await s.site.sleep(3_000)
   expect(await s.health()).toContain('("paid": 1, "refunded": 1)')
-  await s.deploy({ ...all, defaults })
+  await s.deploy(all)
   expect([s.handled(), await s.health()]).toEqual(['1 1 2 0! 3!', ''])
-})
-
-test('a running subscriber declares its known names when the level rises', async () => {
-  using _ = startingAtLevel(7)
-  const site = new Site()
-  await site.run(async () => {
-    const s = await shopOn(site)
-    await s.deploy({ knows: ['paid'], defaults })
-    await s.publish('refunded 0')
-    await expect(s.billing.deliverPassedOver()).rejects.toThrow('klamm.version 8')
-    await s.kafka.admin().updateFeatures({ updates: [{ name: 'klamm.version', level: 8 }] })
-    await s.publish('paid 1', 'refunded 2')
-    await site.sleep(2_000)
-    expect(await s.health()).toContain('1 event without a handler ("refunded": 1)')
-  })
 })

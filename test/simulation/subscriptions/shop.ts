@@ -11,7 +11,6 @@ export interface Build extends SubscribeOptions {
   readonly handles?: readonly string[]
   readonly knows?: readonly string[]
   readonly schema?: z.ZodType
-  readonly defaults?: '0.7'
   readonly version?: number
   readonly handle?: (event: TopicEvent) => unknown
 }
@@ -40,10 +39,10 @@ export async function shopOn(site: Site) {
       await site.sleep(3_000)
     },
     async deploy(build: Build = {}) {
-      const { handles = ['placed'], knows = [], schema, defaults, version, handle, ...rest } = build
+      const { handles = ['placed'], knows = [], schema, version, handle, ...rest } = build
       const { kafka: client, node } = await site.start()
       const events = eventsOf([...handles, ...knows], schema)
-      const topic = defineTopic('orders', { client, events, defaults, version })
+      const topic = defineTopic('orders', { client, events, version })
       const run = async (event: TopicEvent): Promise<void> => {
         await handle?.(event)
         seen.push(event)
