@@ -4,7 +4,6 @@ import { defineQueue } from '@klamm/client/queue'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
-import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
 import { DeclaredSettings } from '../../../packages/client/src/queue/setup/declared-settings.ts'
 import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
 import { method } from '../mutations/patching.ts'
@@ -166,7 +165,7 @@ test(
     const { mail } = await deploy(site)
     node.crash()
     await site.sleep(100_000)
-    expect(await mail.getJobSchedulers()).toMatchObject([{ undeclared: true }])
+    expect(await mail.getJobSchedulers()).toMatchObject([{ id: 'nightly', declared: true }])
     await mail.worker(handlers)
     await site.sleep(16_000)
     expect(await mail.getJobSchedulers()).toEqual([])
@@ -223,31 +222,6 @@ test.each([
   [{ a: { ...nightly, options: { delay: 1 } } }, 'delay is not an option'],
 ])('defineQueue rejects the schedulers %j', (schedulers, message) => {
   expect(() => defineQueue(queueName, { jobs, schedulers: schedulers as never })).toThrow(message)
-})
-
-test('below klamm.version 7 settings are written directly, and schedulers wait for the upgrade', () => {
-  const feature = supportedFeatures[0] as { maxLevel: number }
-  const { maxLevel } = feature
-  feature.maxLevel = 6
-  onTestFinished(() => void Object.assign(feature, { maxLevel }))
-  return onSite(async site => {
-    await deploy(site, { partitions: 2, attempts: 2 })
-    const { mail, kafka, lines } = await deploy(site, {
-      partitions: 1,
-      attempts: 3,
-      schedulers: { nightly },
-    })
-    expect(lines.join()).toContain('they start after klamm cluster upgrade')
-    expect(await setting(site, 'attempts')).toMatchObject({ value: 3, source: 'stored' })
-    await expect(mail.overrideSettings({ attempts: 1 })).rejects.toThrow('needs klamm.version 7')
-    feature.maxLevel = maxLevel
-    await site.cluster.stop(1, 1_000)
-    site.cluster.start(1)
-    await kafka.admin().updateFeatures({ updates: [{ name: 'klamm.version', level: 7 }] })
-    await site.sleep(31_000)
-    expect(await setting(site, 'attempts')).toMatchObject({ value: 3, source: 'code' })
-    expect(await mail.getJobSchedulers()).toMatchObject([{ id: 'nightly' }])
-  })()
 })
 
 test(

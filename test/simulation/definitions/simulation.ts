@@ -33,6 +33,7 @@ interface Instance extends SiteProcess {
   readonly build: Build
   readonly mail: ReturnType<typeof definitionOf>
   hasOpened: boolean
+  hasWorker: boolean
 }
 
 export const defaultDeploysMs = 120_000
@@ -123,6 +124,7 @@ class Deploys {
       build,
       mail: definitionOf(build, process.kafka),
       hasOpened: false,
+      hasWorker: false,
     }
     this.instances.push(instance)
     this.#note(
@@ -140,6 +142,7 @@ class Deploys {
       throw new Violation('JOB-70', `an add of ${node.name} was rejected: ${error.message}`)
     })
     if (!works) return
+    instance.hasWorker = true
     const worker = await mail.worker(Object.fromEntries(build.jobs.map(name => [name, () => {}])))
     worker.on('error', () => {})
   }
@@ -218,11 +221,15 @@ class Deploys {
     else schedulers.delete(id)
   }
 
-  /** While the process runs that started last among those that declare something, that holds. */
+  /**
+   * While the process runs that started last among those that declare something, that holds. Once a
+   * process with a worker has declared it, only such processes count.
+   */
   async #checkOrder(): Promise<void> {
     const queue = await this.#site.operator()
     const deciding = (declares: (build: Build) => boolean): Build | undefined => {
-      const last = this.instances.findLast(each => each.hasOpened && declares(each.build))
+      const all = this.instances.filter(each => each.hasOpened && declares(each.build))
+      const last = all.findLast(({ hasWorker }) => hasWorker) ?? all.at(-1)
       return last?.node.isUp ? last.build : undefined
     }
     const declared = new Map<SettingName, SettingValue>()
@@ -230,6 +237,12 @@ class Deploys {
       const value = deciding(({ settings }) => settings.has(name))?.settings.get(name)
       if (value !== undefined) declared.set(name, value)
     }
+    // Any process may turn the order on against a worker, and only a new one turns it off again.
+    const ordering = this.instances.filter(
+      ({ hasOpened, build }) => hasOpened && build.settings.get('ordered'),
+    )
+    const hasWorkers = this.instances.some(({ hasWorker }) => hasWorker)
+    if (hasWorkers && ordering.length > 0 && !declared.get('ordered')) declared.delete('ordered')
     await checkSettings('JOB-70', queue, declared, this.#overrides)
     const build = deciding(({ schedulers }) => schedulers !== undefined)
     if (build !== undefined) await checkSchedulers('JOB-70', queue, build, this.#overrides)

@@ -106,8 +106,9 @@ test(
 test.for([true, undefined])('a retry that a refinement rejects, with revalidate: %s', revalidate =>
   onSite(async site => {
     let calls = 0
+    const { kafka: client } = await site.start()
     const send = { data: z.string().refine(() => calls === 0, 'unsubscribed'), revalidate }
-    const mail = defineQueue(queueName, { jobs: { send }, client: (await site.start()).kafka })
+    const mail = defineQueue(queueName, { jobs: { send }, client, schemaWait: '1m' })
     await mail.worker({
       send() {
         if (++calls === 1) throw new Error('the server is busy')

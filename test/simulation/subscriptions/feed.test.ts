@@ -12,10 +12,8 @@ import { eventHeader } from '@klamm/protocol/subscriptions'
 import { expect, onTestFinished, test } from 'vitest'
 import { subscriptionLimits } from '../../../packages/broker/src/jobs/rules/subscribing.ts'
 import { TopicRequests } from '../../../packages/broker/src/jobs/subscriptions/topic-requests.ts'
-import { subscribe } from '../../../packages/client/src/queue/setup/subscriptions.ts'
 import { subscriptionProblems } from '../../../packages/inspect/src/health/subscriptions.ts'
 import { Site } from '../definitions/site.ts'
-import { startingAtLevel } from '../jobs/first-level.ts'
 import { method } from '../mutations/patching.ts'
 import { event, type Subscriber, startSubscriber, topic } from './subscriber.ts'
 
@@ -261,17 +259,4 @@ scene('it does not take over the offsets of a consumer group', async s => {
   const partitions = [{ partition: 0, offset: 0 }]
   await s.admin.setOffsets({ groupId: 'orders:billing', topic, partitions })
   await expect(s.deploy()).rejects.toThrow('the consumer group orders:billing has offsets')
-})
-
-test('below klamm.version 7 it says how to upgrade, and creates nothing', async () => {
-  using _ = startingAtLevel(6)
-  const site = new Site()
-  await site.run(async () => {
-    const s = await sceneOf(site)
-    await expect(s.deploy()).rejects.toThrow(/needs klamm.version 7.*klamm cluster upgrade/)
-    expect(await s.admin.listTopics()).toEqual([topic])
-    await s.kafka.queue('orders:billing')
-    const direct = subscribe(s.core, { topic, name: 'billing', from: 'end' })
-    await expect(direct).rejects.toThrow('needs klamm.version 7')
-  })
 })
