@@ -52,11 +52,6 @@ const keptOut: readonly { readonly of: string; readonly imports: string; readonl
       imports: 'packages/client/src/queue/legacy/**',
       why: 'only queue/older-levels.ts imports the frozen code',
     },
-    {
-      of: 'packages/client/**/!(legacy)/!(handler-steps.ts)',
-      imports: 'packages/client/src/queue/steps/legacy/**',
-      why: 'only steps/handler-steps.ts imports the replay that is not exact',
-    },
   ]
 
 /** Checks an import between two entries of the innermost ordered directory that holds both. */

@@ -66,6 +66,5 @@ export {
   type SubscriptionStart,
   settlePassedOver,
 } from './queue/setup/subscriptions.ts'
-export { runEndedError } from './queue/steps/handler-steps.ts'
 export type { FailedTry, StepRequest } from './queue/steps/step-host.ts'
 export { runOf } from './queue/working/job-run.ts'

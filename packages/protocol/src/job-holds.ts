@@ -84,7 +84,7 @@ export interface StepHold {
 
 export const holdErrorLength = 200
 
-/** `old_workers`: the job is exact, and no connected worker has that mode. */
+/** `old_workers`: the job has steps, and only batch workers or share consumers are connected. */
 export interface JobHold {
   readonly step?: string | undefined
   readonly reason: HoldReason | 'old_workers'
@@ -99,8 +99,8 @@ export function holdText({ step, reason, newStep, error }: JobHold): {
 } {
   if (reason === 'old_workers') {
     return {
-      cause: "no connected worker supports replay: 'exact'",
-      remedy: 'Start a worker of Klamm 0.6.0 or later.',
+      cause: 'no connected worker can replay steps',
+      remedy: 'Start a worker that is not a batch worker or a share consumer.',
     }
   }
   const name = JSON.stringify(step)
@@ -125,7 +125,7 @@ export function holdText({ step, reason, newStep, error }: JobHold): {
     cause: `the handler has not called the stored step ${name} again${waits}`,
     remedy:
       'Start a worker of the build that has stored the step, or keep both paths with step.patched. ' +
-      'List the step in removedSteps only if it is gone: a renamed one would run again. ' +
+      'List the step in removedSteps only if it is gone or has moved: a renamed one would run again. ' +
       "If the worker's log says that the replay fails, correct that error instead.",
   }
 }

@@ -27,6 +27,7 @@ import { ReclaimLoad } from './reclaim-load.ts'
 import { rollBackAndUpgrade } from './rollback.ts'
 import { hasJournal, watchPushes } from './small-writes.ts'
 import { StepLoad } from './step-load.ts'
+import { passJobsBetween } from './step-turns.ts'
 
 const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
 const topics = { topic: 'upgrade', transactional: 'transactions', copies: 'copies' }
@@ -116,6 +117,7 @@ async function run(directory: string, checkout: string): Promise<void> {
   await Promise.all([load.stop(), transactions.stop()])
   assert.deepEqual(await jobs.finish(), [])
   await steps.finish()
+  await passJobsBetween(new Kafka(options), new Released(options))
   await reminders.finish(3)
   const recordCount = await load.readAll()
   await transactions.readAll()

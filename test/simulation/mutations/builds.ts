@@ -4,7 +4,6 @@ import { PassingOver } from '../../../packages/broker/src/jobs/rules/passing-ove
 import { DryRuns } from '../../../packages/client/src/deploy-check/dry-runs.ts'
 import { handleOnly } from '../../../packages/client/src/queue/definitions/definitions.ts'
 import { Declaring } from '../../../packages/client/src/queue/setup/declaring.ts'
-import { StepClaim } from '../../../packages/client/src/queue/steps/host/step-claim.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
 import { Worker } from '../../../packages/client/src/queue/working/worker.ts'
 import { simulateForecasts } from '../builds/forecasts.ts'
@@ -50,21 +49,6 @@ export const buildMutations: readonly Mutation[] = [
   ),
   bug('replay-kills', 'a bug in a replay ends a paid order', /undone/, () =>
     method(JobSteps.prototype, 'holdFor', () => () => undefined),
-  ),
-  bug(
-    'level-kills',
-    'a job that needs a higher level uses up its attempts',
-    /needs klamm.version/,
-    () =>
-      method(
-        StepClaim.prototype,
-        'requireLevel',
-        original =>
-          function (...args) {
-            Object.assign(this.run ?? {}, { postpone() {} })
-            return original.apply(this, args)
-          },
-      ),
   ),
   {
     name: 'builds-check-ignores-steps',

@@ -1,10 +1,11 @@
-// Bugs that break a rule of `replay: 'exact'`. Each must be found by the invariant of its rule.
+// Bugs that break a rule of the replay. Each must be found by the invariant of its rule.
 
 import { RunMachine } from '../../../packages/client/src/queue/steps/core/run-machine.ts'
 import { StepReplay } from '../../../packages/client/src/queue/steps/core/step-replay.ts'
-import { ExactMode } from '../../../packages/client/src/queue/steps/exact-mode.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/steps/handler-steps.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
+import { ReportPlaces } from '../../../packages/client/src/queue/steps/report-places.ts'
+import { StepCall } from '../../../packages/client/src/queue/steps/step-call.ts'
 import { type Edit, scenarioOf, scenarioWith } from '../steps/exact/scenario.ts'
 import { simulateExact } from '../steps/exact/simulation.ts'
 import { type Mutation, method, type Undo, violationOf } from './mutation.ts'
@@ -46,21 +47,20 @@ export const exactStepMutations: readonly Mutation[] = [
     method(HandlerSteps.prototype, 'suspend', original => {
       return function () {
         original.call(this)
-        if (this.history.replay !== 'exact') return
         for (const call of this.machine.waiting) call.refuse(new Error('suspended'))
       }
     }),
   ),
   bug('throws-original', 'EXACT-4', 'the first run gets the error itself, not its copy', () =>
-    method(ExactMode.prototype, 'errorOf', original => {
-      return function (call, step) {
-        return call.failure?.thrown ?? original.call(this, call, step)
+    method(StepCall.prototype, 'reject', original => {
+      return function (error) {
+        original.call(this, this.failure?.thrown ?? error)
       }
     }),
   ),
   bug('repeats-output', 'EXACT-5', 'a replay takes its output outside steps for new', () => {
     let position = 1_000
-    return method(ExactMode.prototype, 'report', original => {
+    return method(ReportPlaces.prototype, 'report', original => {
       return function (place, send) {
         const asNew = { position: ++position, isBehind: false, mayBeBehind: false }
         return original.call(this, place, given => send({ ...given, ...asNew }))

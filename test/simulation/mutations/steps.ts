@@ -10,16 +10,20 @@ import { OutputWriter } from '../../../packages/client/src/queue/output/output-w
 import { StepReplay } from '../../../packages/client/src/queue/steps/core/step-replay.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/steps/handler-steps.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
-import { DroppedRuns } from '../../../packages/client/src/queue/steps/legacy/dropped-runs.ts'
-import { Refusals } from '../../../packages/client/src/queue/steps/legacy/ended-runs.ts'
 import { LimiterSlots } from '../../../packages/client/src/queue/steps/limiter-slots.ts'
-import { checkHeldSlots } from '../steps/held-slots.ts'
+import type { Mode } from '../steps/modes.ts'
 import { type Interruption, simulateSteps } from '../steps/simulation.ts'
 import { checkAnySignals, checkLimiter, checkSignals } from '../steps/surroundings.ts'
 import { getter, type Mutation, method, type Undo, violationOf } from './mutation.ts'
 
-function bug(name: string, what: string, apply: () => Undo, kinds: Interruption[] = []): Mutation {
-  const hunt = (seed: number) => simulateSteps(seed, kinds).then(() => undefined, violationOf)
+function bug(
+  name: string,
+  what: string,
+  apply: () => Undo,
+  kinds: Interruption[] = [],
+  mode?: Mode,
+): Mutation {
+  const hunt = (seed: number) => simulateSteps(seed, kinds, mode).then(() => undefined, violationOf)
   return { name: `step-${name}`, what, apply, hunt }
 }
 
@@ -68,22 +72,10 @@ export const stepMutations: readonly Mutation[] = [
     hunt: huntWith(checkAnySignals),
   },
   {
-    name: 'step-of-ended-run-hangs',
-    what: 'a step that begins after its handler has thrown never settles',
-    apply: () => method(Refusals.prototype, 'allows', () => () => false),
-    hunt: huntWith(seed => checkLimiter(seed, 'throw')),
-  },
-  {
     name: 'step-keeps-limiter-slot',
     what: 'a suspended job keeps its slots of a limiter',
     apply: () => method(LimiterSlots.prototype, 'close', () => () => undefined),
     hunt: huntWith(seed => checkLimiter(seed, 'wait')),
-  },
-  {
-    name: 'step-keeps-plain-slot',
-    what: 'a suspended job keeps its slots of a limiter that it has called itself',
-    apply: () => method(DroppedRuns.prototype, 'called', () => () => undefined),
-    hunt: huntWith(checkHeldSlots),
   },
   bug('replay-does-not-wait', 'a replay hands an end over before earlier steps have begun', () =>
     getter(StepReplay.prototype, 'missing', () => () => undefined),
@@ -127,8 +119,12 @@ export const stepMutations: readonly Mutation[] = [
     retryingWith(undefined),
     ['retry'],
   ),
-  bug('output-is-repeated', 'a replay writes the values outside steps again', () =>
-    method(OutputReplay.prototype, 'take', () => value => [value]),
+  bug(
+    'output-is-repeated',
+    'a replay writes the values outside steps again',
+    () => method(OutputReplay.prototype, 'take', () => value => [value]),
+    [],
+    'unmarked',
   ),
   bug(
     'output-comes-after-its-step',

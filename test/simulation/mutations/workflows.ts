@@ -11,14 +11,14 @@ import {
 import { detailKey } from '../../../packages/broker/src/jobs/state/keys.ts'
 import { JobReports } from '../../../packages/client/src/queue/output/job-reports.ts'
 import { OutputReplay } from '../../../packages/client/src/queue/output/output-replay.ts'
-import { Refusals } from '../../../packages/client/src/queue/steps/legacy/ended-runs.ts'
-import { WritePlaces } from '../../../packages/client/src/queue/steps/legacy/write-places.ts'
+import { LimiterSlots } from '../../../packages/client/src/queue/steps/limiter-slots.ts'
+import type { Mode } from '../steps/modes.ts'
 import { simulateOperator } from '../steps/operator.ts'
-import { type Mutation, method, together, type Undo, violationOf } from './mutation.ts'
+import { type Mutation, method, type Undo, violationOf } from './mutation.ts'
 import { invokeAnew } from './sagas.ts'
 
-function bug(name: string, what: string, apply: () => Undo): Mutation {
-  const hunt = (seed: number) => simulateOperator(seed).then(() => undefined, violationOf)
+function bug(name: string, what: string, apply: () => Undo, mode?: Mode): Mutation {
+  const hunt = (seed: number) => simulateOperator(seed, mode).then(() => undefined, violationOf)
   return { name: `workflow-${name}`, what, apply, hunt }
 }
 
@@ -38,7 +38,7 @@ export const workflowMutations: readonly Mutation[] = [
     storing({ ownVersion: undefined }),
   ),
   bug('limiter-hangs', 'the steps of a failed run keep the slots of a shared limiter', () =>
-    method(Refusals.prototype, 'allows', () => () => false),
+    method(LimiterSlots.prototype, 'close', () => () => undefined),
   ),
   bug('child-runs-twice', 'a redrive of a parent and its child adds a second child', invokeAnew),
   bug(
@@ -74,19 +74,16 @@ export const workflowMutations: readonly Mutation[] = [
   bug('progress-falls', 'a replay reports earlier progress again', () =>
     method(JobReports.prototype, 'takesProgress', () => () => true),
   ),
-  bug('drops-equal-output', "a socket's value is dropped if an earlier step had an equal one", () =>
-    together(
-      method(WritePlaces.prototype, 'call', original => {
-        return function (send) {
-          return original.call(this, place => send({ ...place, during: undefined }))
-        }
-      }),
+  bug(
+    'drops-equal-output',
+    "a socket's value is dropped if an earlier step had an equal one",
+    () =>
       method(OutputReplay.prototype, 'take', original => {
         return function (call) {
-          return original.call(this, { ...call, place: { ...call.place, mayBeBehind: true } })
+          return original.call(this, { ...call, place: { ...call.place, isBeside: false } })
         }
       }),
-    ),
+    'unmarked',
   ),
   bug('spares-children', 'a cancellation does not reach the invoked jobs', () =>
     method(klammQueue, 'apply', original => (store, operation) => {

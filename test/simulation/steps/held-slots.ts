@@ -24,12 +24,6 @@ const inSlot: Record<string, Held> = {
   },
 }
 
-/** A wait that is as deep in the stack as one in a limiter. */
-async function flow(step: Steps): Promise<void> {
-  const pause = async () => await step.sleep('free', 20_000)
-  await pause()
-}
-
 export async function checkHeldSlots(seed: number): Promise<void> {
   const random = seededRandom(seed)
   const limit = pLimit(1 + random.below(3))
@@ -47,8 +41,8 @@ export async function checkHeldSlots(seed: number): Promise<void> {
         const work = (name: string): void => void done.push(`${id} ${name}`)
         await step.run('first', () => work('first'))
         if (isSlow) await world.clock.sleep(slowMs)
-        await flow(step).catch(() => caught.push(id))
-        const start = (i: number) => limit(() => held(step, `${i}`, work))
+        await step.sleep('free', 20_000).catch(() => caught.push(id))
+        const start = (i: number) => step.withLimit(limit, () => held(step, `${i}`, work))
         const indexes = Array.from({ length: width }, (_, i) => i)
         if (shape === 'loop') for (const i of indexes) await start(i)
         else if (shape === 'all') await Promise.all(indexes.map(start))

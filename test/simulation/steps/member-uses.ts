@@ -27,7 +27,7 @@ export type Member =
 /** What the jobs of one worker's process share. */
 export interface Shared {
   readonly clock: Clock
-  readonly replay: Mode
+  readonly mode: Mode
   readonly limit: ReturnType<typeof limiter>
   readonly Declined: new (message: string) => Error
 }
@@ -133,12 +133,12 @@ export const uses: Record<Member, Use> = {
     await run('half')
     await job.updateProgress(workflow.parts.indexOf(part))
   },
-  'job.write': async ({ job, part, clock, run, replay }) => {
+  'job.write': async ({ job, part, clock, run, mode }) => {
     const say = () => Promise.all(words.map(word => job.write(word)))
     // A simulated timer, like a socket that was opened earlier, lacks the context of the step.
     const fromSocket = () => new Promise(done => clock.setTimer(5, () => done(say())))
-    // The exact mode refuses that.
-    const inStep = part.variant % 4 === 1 || replay === 'exact' ? say : fromSocket
+    // That fails a marked job.
+    const inStep = part.variant % 4 === 1 || mode === 'marked' ? say : fromSocket
     await (part.variant % 4 === 0 ? say() : run('say', inStep))
   },
   signal: ({ context, clock, run }) => run('long', () => clock.sleep(800, context.signal)),
@@ -210,12 +210,9 @@ export const uses: Record<Member, Use> = {
     for (const word of words)
       own.messages.push(await step.waitForEvent(named(word), { event: 'message' }))
   },
-  limiter: ({ limit, part, run, step, replay }) => {
+  limiter: ({ limit, part, run, step }) => {
     const work = () => part.failsNow('one') && Promise.reject(new Error('once'))
-    // An exact run that is over settles nothing, so a plain limiter would lose its slots.
-    const limited = (task: () => Promise<unknown>) =>
-      replay === 'exact' ? step.withLimit(limit, task) : limit(task)
-    return Promise.all([1, 2, 3, 4, 5, 6].map(i => limited(() => run(`${i}`, work))))
+    return Promise.all([1, 2, 3, 4, 5, 6].map(i => step.withLimit(limit, () => run(`${i}`, work))))
   },
   errorClass: async ({ Declined, run, sees }) => {
     const error = await run('card', () => Promise.reject(new Declined('no'))).catch(error => error)

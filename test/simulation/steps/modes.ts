@@ -1,9 +1,27 @@
-// The two values of a worker's option `replay`, in both of which the generated handlers run.
+// The two kinds of jobs with steps, as which the generated handlers run.
 
-export type Mode = 'exact' | undefined
+import type { JobContext } from '@klamm/client'
+import { runOf } from '../../../packages/client/src/queue/working/job-run.ts'
 
-/** For `describe.each`. */
-export const modes: readonly (readonly [name: string, Mode])[] = [
-  ['by default', undefined],
-  ['in the exact mode', 'exact'],
-]
+/** See docs/internals/design/steps.md#unmarked-jobs. */
+export type Mode = 'marked' | 'unmarked'
+
+export const modes: readonly Mode[] = ['marked', 'unmarked']
+
+/** Call before a handler reads `step`. Its job then stores its steps without the mark. */
+function unmark(context: object): void {
+  const host = runOf(context as JobContext).steps
+  const { open } = host
+  Object.assign(host, { replay: undefined, values: undefined })
+  host.open = onEnd => ({ ...open.call(host, onEnd), isUnmarked: true })
+}
+
+export function inMode<Job, Context extends object, Result>(
+  mode: Mode,
+  handler: (job: Job, context: Context) => Result,
+): typeof handler {
+  return (job, context) => {
+    if (mode === 'unmarked') unmark(context)
+    return handler(job, context)
+  }
+}

@@ -8,7 +8,7 @@ import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { limiter } from './limiter.ts'
 import { words } from './member-uses.ts'
-import type { Mode } from './modes.ts'
+import { inMode, type Mode } from './modes.ts'
 import type { Workflow } from './workflow.ts'
 import { checkCompleted, checkProgress, inspect } from './workflow-checker.ts'
 import { childHandler, workflowHandler, workflowsOf } from './workflow-handlers.ts'
@@ -17,20 +17,20 @@ const [workflowCount, actionCount, repairRounds] = [10, 60, 30]
 const settings = { attempts: 8, backoff: false } as const
 
 /** Rejects with a Violation. */
-export async function simulateOperator(seed: number, replay?: Mode): Promise<void> {
+export async function simulateOperator(seed: number, mode: Mode = 'marked'): Promise<void> {
   const world = new SimWorld({ seed })
   const config = new Map([['default.replication.factor', '1']])
   const cluster = new SimCluster({ world, brokerIds: [1], config })
   cluster.start(1)
   await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
-  await world.scheduler.settle(new Operator(cluster, seed, replay).run())
+  await world.scheduler.settle(new Operator(cluster, seed, mode).run())
   for (const { error } of cluster.failures) throw error
 }
 
 class Operator {
   readonly #cluster: SimCluster
   readonly #seed: number
-  readonly #replay: Mode
+  readonly #mode: Mode
   readonly #random: Random
   readonly #workflows: readonly Workflow[]
   readonly #kafka: Kafka
@@ -44,10 +44,10 @@ class Operator {
   #machines = 0
   #messages = 0
 
-  constructor(cluster: SimCluster, seed: number, replay: Mode) {
+  constructor(cluster: SimCluster, seed: number, mode: Mode) {
     this.#cluster = cluster
     this.#seed = seed
-    this.#replay = replay
+    this.#mode = mode
     this.#random = seededRandom(seed)
     this.#workflows = workflowsOf(this.#random, workflowCount)
     this.#hasKeys = seed % 2 === 1
@@ -186,11 +186,11 @@ class Operator {
   async #deploy(version: number, crashes: boolean): Promise<void> {
     const { kafka, node, clock } = this.#start()
     const queue = await this.#open(kafka, version)
-    const [replay, errors] = [this.#replay, { Declined: class Declined extends Error {} }]
-    const shared = { clock, replay, limit: limiter(2), ...errors }
+    const [mode, errors] = [this.#mode, { Declined: class Declined extends Error {} }]
+    const shared = { clock, mode, limit: limiter(2), ...errors }
     const handler = workflowHandler(this.#workflows, shared)
     queue
-      .worker(handler, { concurrency: workflowCount, stopBetweenSteps: true, replay, errors })
+      .worker(inMode(mode, handler), { concurrency: workflowCount, stopBetweenSteps: true, errors })
       .on('error', () => {})
     await this.#clock.sleep(this.#random.below(300))
     this.#note(`${crashes ? 'crash' : 'deploy'} to ${version}`)

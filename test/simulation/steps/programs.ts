@@ -31,7 +31,7 @@ export interface Program {
   readonly parts: readonly { readonly part: Part; readonly next: 'log' | 'timer' | 'nothing' }[]
   /** Whether an error fails the attempt, in place of being the result. */
   readonly throws: boolean
-  /** It writes no output outside steps, which the exact mode refuses after an ordinary await. */
+  /** It writes no output outside steps, which fails a marked job after an ordinary await. */
   readonly writesOnlyInSteps?: boolean
 }
 

@@ -5,9 +5,9 @@ import { describe, test } from 'vitest'
 import { modes } from './modes.ts'
 import { simulateSteps } from './simulation.ts'
 
-describe.each(modes)('%s', (_, replay) => {
-  test.each(seeds(replay ? 2 : 6))(
+describe.each(modes)('in %s jobs', mode => {
+  test.each(seeds(mode === 'marked' ? 6 : 2))(
     'a retry repeats a step and those after it, and no other (seed %i)',
-    seed => simulateSteps(seed, ['retry'], replay),
+    seed => simulateSteps(seed, ['retry'], mode),
   )
 })

@@ -6,12 +6,12 @@ import { type JobDetails, Kafka, type Queue, UnrecoverableError } from '@klamm/c
 import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { demand } from '../violation.ts'
-import type { Mode } from './modes.ts'
+import { inMode, type Mode } from './modes.ts'
 
 const names = ['a', 'b', 'c']
 const options = { attempts: 2, backoff: false } as const
 
-export async function simulateSagas(seed: number, replay?: Mode): Promise<void> {
+export async function simulateSagas(seed: number, mode: Mode = 'marked'): Promise<void> {
   const world = new SimWorld({ seed })
   const cluster = new SimCluster({
     world,
@@ -20,24 +20,24 @@ export async function simulateSagas(seed: number, replay?: Mode): Promise<void> 
   })
   cluster.start(1)
   await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
-  await world.scheduler.settle(new Sagas(cluster, seed, replay).run(), 3_600_000)
+  await world.scheduler.settle(new Sagas(cluster, seed, mode).run(), 3_600_000)
 }
 
 class Sagas {
   readonly #cluster: SimCluster
   readonly #seed: number
-  readonly #replay: Mode
+  readonly #mode: Mode
   readonly #below: (limit: number) => number
   /** By job, such as `do a` and `undo a`. */
   readonly #effects = Array.from({ length: 24 }, (): string[] => [])
   #machines = 0
   #isFixed = false
 
-  constructor(cluster: SimCluster, seed: number, replay: Mode) {
+  constructor(cluster: SimCluster, seed: number, mode: Mode) {
     const random = seededRandom(seed)
     this.#cluster = cluster
     this.#seed = seed
-    this.#replay = replay
+    this.#mode = mode
     this.#below = limit => random.below(limit)
   }
 
@@ -79,7 +79,7 @@ class Sagas {
     const { kafka, node, clock } = this.#start()
     const queue = await kafka.queue<number>('sagas', options)
     const worker = queue.worker(
-      async ({ data }, { step }) => {
+      inMode(this.#mode, async ({ data }, { step }) => {
         const act = async (effect: string): Promise<void> => {
           await clock.sleep(this.#below(1_500))
           if (!this.#isFixed && this.#below(6) === 0) throw new Error('down')
@@ -92,8 +92,8 @@ class Sagas {
           if (data % 2 === 1) await step.sleep(`after ${name}`, 500)
         }
         if (data % 5 === 1 && !this.#isFixed) throw new UnrecoverableError('declined')
-      },
-      { concurrency: 24, replay: this.#replay },
+      }),
+      { concurrency: 24 },
     )
     worker.on('error', () => {})
     return () => node.crash('process')

@@ -8,7 +8,7 @@ import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { checkTrial, type Trial } from './checker.ts'
 import { checkEffects, endsQueue, recordEnd } from './effects.ts'
-import type { Mode } from './modes.ts'
+import { inMode, type Mode } from './modes.ts'
 import { readOutput } from './output-checker.ts'
 import {
   childQueue,
@@ -77,7 +77,7 @@ function callsOf(events: readonly Event[], name: string): number {
 export async function simulateSteps(
   seed: number,
   kinds: readonly Interruption[],
-  replay?: Mode,
+  mode: Mode = 'marked',
 ): Promise<void> {
   const world = new SimWorld({ seed })
   const brokerIds = kinds.includes('leader') ? [1, 2, 3] : [1]
@@ -85,8 +85,8 @@ export async function simulateSteps(
   const cluster = new SimCluster({ world, brokerIds, config })
   for (const id of brokerIds) cluster.start(id)
   await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
-  const program = { ...programOf(seededRandom(seed)), writesOnlyInSteps: replay === 'exact' }
-  const site = new Site(cluster, program, replay)
+  const program = { ...programOf(seededRandom(seed)), writesOnlyInSteps: mode === 'marked' }
+  const site = new Site(cluster, program, mode)
   await world.scheduler.settle(site.open(), 60_000)
   const run = async (kind?: Interruption, point?: number): Promise<Trial> => {
     const trial = await world.scheduler.settle(site.trial(kind, point), 600_000)
@@ -108,17 +108,17 @@ export async function simulateSteps(
 class Site {
   readonly #cluster: SimCluster
   readonly #program: Program
-  readonly #options: { readonly replay: Mode }
+  readonly #mode: Mode
   readonly #clock: Clock
   readonly #kafka: Kafka
   #queue!: Queue<null>
   #ends!: Queue
   #machines = 0
 
-  constructor(cluster: SimCluster, program: Program, replay: Mode) {
+  constructor(cluster: SimCluster, program: Program, mode: Mode) {
     this.#cluster = cluster
     this.#program = program
-    this.#options = { replay }
+    this.#mode = mode
     ;({ kafka: this.#kafka, clock: this.#clock } = this.#start())
   }
 
@@ -147,29 +147,31 @@ class Site {
         return await working
       }
       const opened = await kafka.queue('programs', programOptions)
-      const worker = opened.worker((job, context) => {
-        const { step, signal } = context
-        signal.onabort = () => {
-          if (signal.reason.code === 'ERR_JOB_CANCELLED') cancelledAt = events.length
-        }
-        latest = signal
-        const note = (event: Event): void => {
-          recordEnd(event, job.key, context)
-          // An aborted handler gets errors that are not stored, and an abandoned one gets nothing.
-          const isEffect = event.is === 'call' || event.is === 'done'
-          if (latest === undefined || (!isEffect && (signal.aborted || latest !== signal))) return
-          if (events.push(event) - 1 === point) interrupted = interrupt()
-        }
-        const calls = (name: string): number => callsOf(events, name)
-        return interpret(program, {
-          step,
-          note,
-          calls,
-          sleep: ms => own.sleep(ms),
-          log: job.log,
-          write: job.write,
-        })
-      }, this.#options)
+      const worker = opened.worker(
+        inMode(this.#mode, (job, context) => {
+          const { step, signal } = context
+          signal.onabort = () => {
+            if (signal.reason.code === 'ERR_JOB_CANCELLED') cancelledAt = events.length
+          }
+          latest = signal
+          const note = (event: Event): void => {
+            recordEnd(event, job.key, context)
+            // A handler that is aborted or abandoned takes a path that is not stored.
+            const isEffect = event.is === 'call' || event.is === 'done'
+            if (latest === undefined || (!isEffect && (signal.aborted || latest !== signal))) return
+            if (events.push(event) - 1 === point) interrupted = interrupt()
+          }
+          const calls = (name: string): number => callsOf(events, name)
+          return interpret(program, {
+            step,
+            note,
+            calls,
+            sleep: ms => own.sleep(ms),
+            log: job.log,
+            write: job.write,
+          })
+        }),
+      )
       worker.on('error', () => {})
       return opened
     }
@@ -201,15 +203,17 @@ class Site {
     const finish = async (signals: Promise<unknown>): Promise<Event[]> => {
       const first = events.length
       let latest: object | undefined
-      const worker = queue.worker((job, { step }) => {
-        latest = job
-        const note = (event: Event): void => {
-          if (latest === job || event.is === 'call' || event.is === 'done') events.push(event)
-        }
-        const calls = (name: string): number => callsOf(events, name)
-        const { log, write } = job
-        return interpret(program, { step, note, calls, sleep: ms => clock.sleep(ms), log, write })
-      }, this.#options)
+      const worker = queue.worker(
+        inMode(this.#mode, (job, { step }) => {
+          latest = job
+          const note = (event: Event): void => {
+            if (latest === job || event.is === 'call' || event.is === 'done') events.push(event)
+          }
+          const calls = (name: string): number => callsOf(events, name)
+          const { log, write } = job
+          return interpret(program, { step, note, calls, sleep: ms => clock.sleep(ms), log, write })
+        }),
+      )
       worker.on('error', () => {})
       await queue.waitUntilFinished(id, { timeoutMs: 300_000 }).catch(() => {})
       await Promise.all([signals, worker.close()])

@@ -74,7 +74,6 @@ export const limiterCases = [
   'deadline',
   'close',
   'wait',
-  'retry',
   'back-off',
 ] as const
 
@@ -88,7 +87,7 @@ export async function checkLimiter(
     const failed = new Set<string>()
     const work = async (id: string, i: number): Promise<void> => {
       await world.clock.sleep(10 + ((seed * i) % 7))
-      if (i !== 2 || failed.has(id) || !['throw', 'retry', 'back-off'].includes(how)) return
+      if (i !== 2 || failed.has(id) || !['throw', 'back-off'].includes(how)) return
       failed.add(id)
       throw new Error('once')
     }
@@ -97,9 +96,8 @@ export async function checkLimiter(
         async ({ id }, { step }) => {
           const all = Array.from({ length: 24 }, (_, i) => {
             const run = (attempts?: number) => step.run(`${i}`, () => work(id, i), { attempts })
-            if (how === 'retry') return step.withLimit(limit, () => run(2))
-            if (how === 'back-off') return limit(() => run(2))
-            if (how !== 'wait') return limit(run)
+            if (how === 'back-off') return step.withLimit(limit, () => run(2))
+            if (how !== 'wait') return step.withLimit(limit, run)
             return step.withLimit(limit, () => step.sleep(`nap ${i}`, 500).then(() => run()))
           })
           if (how === 'deadline') await Promise.race([Promise.all(all), step.sleep('late', 1e7)])
@@ -110,7 +108,7 @@ export async function checkLimiter(
     const worker = start()
     await queue.addBulk([1, 2, 3, 4].map(data => ({ name: 'a', data })))
     if (how === 'close') void world.clock.sleep(100).then(() => worker.close().then(start))
-    await world.clock.sleep(how === 'back-off' ? 40_000 : 20_000)
+    await world.clock.sleep(20_000)
     const { counts } = await queue.getSummary()
     demand('STEP-7', counts.completed === 4, () => `jobs hang: ${JSON.stringify(counts)}`)
   })

@@ -46,11 +46,7 @@ export function workflowHandler(workflows: readonly Workflow[], shared: Shared):
           await clock.sleep(part.variant)
           return value
         }
-        const value = await step.run(named(what), checked, options).catch(error => {
-          // So ends the replay for an undo, whose signal does not abort.
-          isOver ||= error.code === 'ERR_JOB_CANCELLED'
-          throw error
-        })
+        const value = await step.run(named(what), checked, options)
         if (isLive()) part.got.add(what)
         return value
       }

@@ -104,13 +104,12 @@ export function definitionOf(
     defaults: _defaults,
     replay: _replay,
     removedSteps,
-    addedSteps,
     errors,
     schemaWait = defaultSchemaWaitMs,
     sendTimeout,
     ...settings
   } = rest
-  const replay = { replay: 'exact', removedSteps, addedSteps, errors } as const
+  const replay = { removedSteps, errors }
   checkReplayOptions(replay)
   const options = { ...inMs<QueueOptions>(settings), [retentionWarnings]: shortRetentions(given) }
   checkQueueOptions(options)

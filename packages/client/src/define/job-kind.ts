@@ -31,7 +31,7 @@ export class JobKind implements JobLink {
   /** Undefined if the job declares no result. */
   readonly result: Values | undefined
   readonly signals = new Map<string, Values>()
-  /** Those of the queue, with the job's own `removedSteps` and `addedSteps`. */
+  /** Those of the queue, with the job's own `removedSteps`. */
   readonly replay: ReplaySettings
   /** `enqueue` throws at once for invalid data. */
   readonly #dataNow: Values
@@ -56,13 +56,11 @@ export class JobKind implements JobLink {
       'options',
       'revalidate',
       'removedSteps',
-      'addedSteps',
     ])
     checkReplayOptions(schemas)
     checkOneOf('revalidate', schemas.revalidate, [true, false])
     const removedSteps = [...(replay.removedSteps ?? []), ...(schemas.removedSteps ?? [])]
-    const addedSteps = [...(replay.addedSteps ?? []), ...(schemas.addedSteps ?? [])]
-    this.replay = { ...replay, removedSteps, addedSteps, values: stepValues }
+    this.replay = { ...replay, removedSteps, values: stepValues }
     this.#defaults = checkedDefaults(job, schemas.options)
     this.name = name
     this.target = target

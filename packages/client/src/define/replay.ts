@@ -1,4 +1,4 @@
-// What the workers of a definition get for exact jobs.
+// What the workers of a definition get for the values of steps.
 
 import type { ReplaySettings } from '../queue/options/replay-options.ts'
 import { fromStored } from './stored-values.ts'

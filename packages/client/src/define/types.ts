@@ -55,11 +55,6 @@ export interface JobSchemas {
   readonly revalidate?: boolean | undefined
   /** Adds to the `removedSteps` of the queue, for this job only. */
   readonly removedSteps?: ReplayOptions['removedSteps']
-  /**
-   * Adds to the `addedSteps` of the queue, for this job only.
-   * @deprecated Use `step.patched`.
-   */
-  readonly addedSteps?: ReplayOptions['addedSteps']
 }
 
 /** A client, or a function that is called once, when the client is first needed. */

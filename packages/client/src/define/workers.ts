@@ -12,9 +12,9 @@ import {
 import { hasCode } from '../queue/errors/errors.ts'
 import { checkNames } from '../queue/options/options.ts'
 import {
+  idleWorkerOptionNames,
   type ReplayLink,
   replayLink,
-  replaySwitchNames,
   withErrors,
 } from '../queue/options/replay-options.ts'
 import type { Queue } from '../queue/queue.ts'
@@ -38,7 +38,7 @@ export const optionNames = [
   'timeout',
   'name',
   'stopBetweenSteps',
-  ...replaySwitchNames,
+  ...idleWorkerOptionNames,
   'completionDelay',
   'use',
 ]
@@ -49,7 +49,7 @@ export function workersOf(
   values: QueueValues,
   client: () => Promise<Client>,
   openerOf: () => Opener,
-  { replay, errors: definedErrors }: ReplayOptions,
+  { errors: definedErrors }: Errors,
   schemaWaitMs: number | undefined,
 ): Pick<AnyDefinition, 'worker' | 'batchWorker' | 'threadHandler'> {
   const { name } = target
@@ -77,7 +77,7 @@ export function workersOf(
     async worker(handlers: unknown, all: WithDurations<WorkerOptions> & Use & Errors = {}) {
       checkWorkerOptions(all)
       const { use, errors, stopBetweenSteps = true, ...rest } = all
-      const options = { ...rest, stopBetweenSteps, replay }
+      const options = { ...rest, stopBetweenSteps }
       if (!isModule(handlers)) {
         const handler = handlerOfAll(name, kinds, handlers, use)
         const linked = {
@@ -112,18 +112,12 @@ export function workersOf(
 }
 
 export function replayLinkOf(kinds: ReadonlyMap<string, JobKind>): ReplayLink {
-  return {
-    changesOf: job => kinds.get(job)?.replay,
-    holdsProgrammingErrors: true,
-    holdsRenamedSteps: true,
-    holdsChangedWaits: true,
-    alwaysPassesContext: true,
-  }
+  return { changesOf: job => kinds.get(job)?.replay }
 }
 
 function checkWorkerOptions(all: object): void {
-  for (const option of ['replay', 'removedSteps', 'addedSteps'].filter(each => each in Object(all)))
-    throw invalid(`${option} is an option of defineQueue, and not of its worker`)
+  if ('removedSteps' in Object(all))
+    throw invalid('removedSteps is an option of defineQueue, and not of its worker')
   checkNames('a worker', all, [...optionNames, 'errors'])
 }
 

@@ -1,7 +1,6 @@
 // What a definition would change in a queue's settings and schedulers, if its worker started now.
 
 import type { DescribedScheduler, SchedulerDefinition } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import type { QueueCode } from '../define/deploy-link.ts'
 import { storedText } from '../define/stored-values.ts'
 import { schedulerDefinitionOf } from '../queue/adding/schedulers.ts'
@@ -23,11 +22,6 @@ export async function* declarationChanges(
   schedulers: ReadonlyMap<string, DescribedScheduler>,
   ticksOf: (scheduler: SchedulerDefinition) => string | ((afterMs: number) => number | undefined),
 ): AsyncGenerator<Forecast> {
-  const needs = (level: number): string =>
-    `needs klamm.version ${level}, and the cluster has ${queue.level}`
-  if (queue.level < levels.exactReplay && (code.replay.replay || code.schedulers?.size))
-    yield ['held', `work with exact steps, events or schedulers ${needs(levels.exactReplay)}`]
-  if (queue.level < levels.deploys) yield ['note', `a part of its options ${needs(levels.deploys)}`]
   const mayCreate = code.target.defined.options.create !== false
   if (queue.states.normal === 'missing') {
     yield mayCreate

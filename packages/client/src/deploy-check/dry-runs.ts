@@ -3,7 +3,6 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { holdText } from '@klamm/protocol/job-holds'
-import { levels } from '@klamm/protocol/levels'
 import type { ClientCore } from '../core.ts'
 import { dryRunHook, endDryRun, type QueueCode } from '../define/deploy-link.ts'
 import { handlerOfAll, readSignal } from '../define/handlers.ts'
@@ -14,7 +13,7 @@ import { threadLink } from '../queue/definitions/definitions.ts'
 import { asError, type ErrorFields, errorFields, errorText } from '../queue/errors/thrown.ts'
 import { matcherOf, type ReplaySettings, withErrors } from '../queue/options/replay-options.ts'
 import { holdOfFailure } from '../queue/steps/core/failed-runs.ts'
-import { failedRunOf } from '../queue/steps/host/replay-inputs.ts'
+import { failedRunOf, hasSteps } from '../queue/steps/host/replay-inputs.ts'
 import { base64Of, bytesOf } from '../queue/store/job-format.ts'
 import type { ErrorList } from '../queue/types/replay-types.ts'
 import type { JobHandler } from '../queue/types/types.ts'
@@ -58,7 +57,7 @@ export class DryRuns {
     this.#code = code
     this.#settings = { ...replayLinkOf(kinds), errors }
     this.#timeoutMs = timeoutMs
-    this.#waitsForSchema = queue.level >= levels.deploys && code.schemaWaitMs !== undefined
+    this.#waitsForSchema = code.schemaWaitMs !== undefined
     this.#validating = handlerOfAll(target.name, kinds, () => current.getStore()?.end(), [])
     this.#replaying = isThread ? undefined : handlerOfAll(target.name, kinds, handlers, use)
     installHook()
@@ -66,9 +65,9 @@ export class DryRuns {
 
   /** Undefined if the job would continue. */
   async forecast({ job, status }: StoredJob): Promise<Forecast | undefined> {
-    if (this.#code.batch && (job.replay || job.undo))
-      return ['held', 'a batch worker takes no job with exact steps or undos']
-    const replaying = job.replay && this.#replaying
+    if (this.#code.batch && hasSteps(job))
+      return ['held', 'a batch worker takes no job with steps or undos']
+    const replaying = hasSteps(job) && this.#replaying
     const given = replaying ? job : { ...job, steps: undefined, undo: undefined, replay: undefined }
     const isRemoved = matcherOf(this.#code.kinds.get(job.name)?.replay.removedSteps)
     // Without a stored step to stop at, the handler might run to its end.
@@ -78,10 +77,11 @@ export class DryRuns {
     const hasStarted = job.steps || job.undo || job.attemptsMade > 0 || status === 'active'
     if (forecast && isFromSchema && hasStarted && !(await this.#run(handler, given, true))[0])
       return ['unchecked', `it continues only if an earlier schema has accepted it: ${forecast[1]}`]
-    if (forecast || replaying || !(job.steps || job.undo)) return forecast
-    return job.replay
-      ? ['unchecked', "a thread's module is not replayed; pass the handlers of its threadHandler"]
-      : ['unchecked', "only the steps of jobs with replay: 'exact' can be replayed"]
+    if (forecast || replaying || !hasSteps(job)) return forecast
+    return [
+      'unchecked',
+      "a thread's module is not replayed; pass the handlers of its threadHandler",
+    ]
   }
 
   /** Replays the job as after a cancellation. Call only if `forecast` has found nothing. */
@@ -152,7 +152,7 @@ export class DryRuns {
       effects: () => effects,
       validations: () => ({ stored: [], assumesAccepted, add: nothing, save: nothing }),
       undoes: job.undo !== undefined,
-      hasExactSteps: job.replay !== undefined,
+      hasSteps: hasSteps(job),
     }
     const start = async (): Promise<void> => {
       // The last attempt shows how a failure that repeats would end.
@@ -180,7 +180,7 @@ export class DryRuns {
 
   #outcomeOf(fields: ErrorFields, job: Job, { place }: DrySteps): Outcome {
     const failed = failedRunOf(job, this.#settings, place, fields)
-    const hold = job.replay && holdOfFailure(failed)
+    const hold = holdOfFailure(failed)
     const waits = this.#waitsForSchema && fields.properties.isFromSchema === true
     const forecast: Forecast = hold
       ? ['held', holdText(hold).cause]

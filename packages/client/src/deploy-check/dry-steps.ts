@@ -6,8 +6,8 @@ import { holdText, type StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep } from '@klamm/protocol/jobs'
 import { stepValues } from '../define/replay.ts'
 import { matcherOf, type ReplaySettings } from '../queue/options/replay-options.ts'
-import { rankOf } from '../queue/steps/core/step-replay.ts'
-import { historyOf, type RunPlace } from '../queue/steps/host/replay-inputs.ts'
+import { lastEndOf } from '../queue/steps/core/step-replay.ts'
+import { historyOf, isUnmarked, type RunPlace } from '../queue/steps/host/replay-inputs.ts'
 import { childError } from '../queue/steps/host/step-values.ts'
 import { resultOf } from '../queue/steps/invocations.ts'
 import type {
@@ -57,16 +57,14 @@ export class DrySteps implements AttemptSteps {
   constructor(job: StoredJob['job'], format: StepFormat, settings: ReplaySettings, run: DryRun) {
     const { steps = [], name } = job
     const current = steps.filter(({ failedAt }) => failedAt === undefined)
-    const ended = current.filter(({ order }) => order !== undefined)
     const isRemoved = matcherOf(settings.changesOf?.(name)?.removedSteps)
     const kept = steps.filter(step => !isRemoved?.(step.name))
-    const last = ended.sort((a, b) => rankOf(b) - rankOf(a))[0]
     const dependencies = async () =>
       job.hasDependencies
         ? await run.end(['unchecked', 'the handler reads job.dependencies()'])
         : {}
     this.errors = settings.errors
-    this.place = { unreached: undefined, verdict: undefined, last }
+    this.place = { unreached: undefined, verdict: undefined, last: lastEndOf(steps) }
     this.methods = { log: nothing, write: nothing, updateProgress: nothing, dependencies }
     this.#job = job
     this.#format = format
@@ -79,8 +77,7 @@ export class DrySteps implements AttemptSteps {
   open(): StepHistory {
     const { steps = [], id } = this.#job
     const stored = steps.map(step => this.#format.withThrown({ ...step, value: undefined }, id))
-    // Without that default, a worker would only warn, and the job would miss its signal.
-    return { ...historyOf(this.#job, this.#settings, stored), holdsChangedWaits: true }
+    return historyOf(this.#job, this.#settings, stored)
   }
 
   async begin(request: StepRequest): Promise<void> {
@@ -94,11 +91,6 @@ export class DrySteps implements AttemptSteps {
     // Only a stored failure would show whether the handler catches it.
     if (isNew && request.kind === 'invoke' && request.dataError !== undefined)
       await this.#run.end(['unchecked', `the step ${name} would fail: ${request.dataError}`])
-    if (request.after === undefined)
-      await this.#run.end([
-        'unchecked',
-        `the step ${name} in addedSteps has to run before the stored ones`,
-      ])
   }
 
   /** Every function of a step or undo is called through this. */
@@ -124,7 +116,8 @@ export class DrySteps implements AttemptSteps {
     }
     try {
       await this.#format.prepareDecoding([{ kind, value }])
-      return stepValues?.restore(this.#format.decode(bytesOf(value), `${id} (step ${name})`))
+      const stored = this.#format.decode(bytesOf(value), `${id} (step ${name})`)
+      return isUnmarked(this.#job) ? stored : stepValues?.restore(stored)
     } catch (error) {
       return await this.#run.fail(error)
     }
@@ -132,12 +125,17 @@ export class DrySteps implements AttemptSteps {
 
   /** The code after such an end may have effects that are still due. Only its value is read. */
   withhold(step: JobStep, request: StepRequest): Promise<void> | undefined {
-    const isReplayed = this.#job.undo !== undefined || rankOf(step) <= this.#passed
-    // A step in `addedSteps` has ended after the steps that follow it.
-    if (isReplayed || (step.after === undefined && this.place.unreached === undefined))
-      return undefined
+    if (this.#job.undo !== undefined || this.#isPassed(step)) return undefined
     if (step.error !== undefined) return nothing()
     return this.#valueOf(step, request).then(nothing, this.#run.fail)
+  }
+
+  #isPassed({ name, after, order, endedAt = 0 }: JobStep): boolean {
+    // The ends that 0.3.0 has stored have no number.
+    if (order === undefined)
+      return [...this.#steps.values()].some(next => next.name !== name && next.startedAt >= endedAt)
+    // An inserted step has ended after the steps that follow it.
+    return order <= this.#passed || (after === undefined && this.place.unreached === undefined)
   }
 
   #valueOf(step: JobStep, request: StepRequest): Promise<unknown> {
@@ -154,10 +152,8 @@ export class DrySteps implements AttemptSteps {
     }
   }
 
-  /** A hold has an error here only for a changed wait. */
   hold(hold: StepHold): void {
-    const isHeld = hold.error === undefined || this.#settings.holdsChangedWaits
-    void this.#run.end([isHeld ? 'held' : 'skipped', hold.error ?? holdText(hold).cause])
+    void this.#run.end(['held', hold.error ?? holdText(hold).cause])
   }
 
   setUnreached(step: string | undefined): void {

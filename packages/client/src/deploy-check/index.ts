@@ -1,6 +1,5 @@
 // The client's part of `checkDeploy`; see docs/internals/design/testing.md#checking-a-deploy.
 
-export { levels } from '@klamm/protocol/levels'
 export { deployLink, type QueueCode } from '../define/deploy-link.ts'
 export { msOf } from '../queue/common/durations.ts'
 export { matcherOf } from '../queue/options/replay-options.ts'

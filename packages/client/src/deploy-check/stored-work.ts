@@ -27,24 +27,24 @@ import {
   type TopicStates,
   topicStates,
 } from '../queue/cluster/stored-queue.ts'
-import { hasCode, isDenied } from '../queue/errors/errors.ts'
+import { isDenied } from '../queue/errors/errors.ts'
 import { asError } from '../queue/errors/thrown.ts'
 import { readState } from '../queue/setup/settings-record.ts'
 import { describeSubscription, positionOf } from '../queue/setup/subscriptions.ts'
 import { isJobStore, leadersOf } from '../queue/setup/upkeep.ts'
+import { hasSteps } from '../queue/steps/host/replay-inputs.ts'
 import { bytesOf } from '../queue/store/job-format.ts'
 import type { Leaders } from '../queue/store/leaders.ts'
 
 export interface StoredQueue {
   readonly type: 'queue'
   readonly topic: string
-  readonly level: number
   readonly states: TopicStates
   /** About how many jobs and events follow. */
   readonly total: number
   readonly hasState?: boolean
   readonly schedulers?: number
-  /** Whether its `passedOver` entries follow. Brokers and samples of 0.7.0 have none. */
+  /** Whether its `passedOver` entries follow. Samples of 0.7.0 have none. */
   readonly hasPassedOver?: boolean
   readonly subscription?: StoreSummary['subscription']
   /** By role. Missing if the user may not read them. */
@@ -57,9 +57,9 @@ export interface StoredJob {
   readonly job: Omit<ClaimedJob, 'claim' | 'data'> & JobPayload
   /** An `unread` event is still in its topic. */
   readonly status: DescribedJob['state'] | 'unread'
-  /** Those that no step has taken yet. Unknown below `klamm.version` 8. */
+  /** Those that no step has taken yet. */
   readonly signals?: NonNullable<DescribedJob['replay']>['signals'] | undefined
-  /** The steps with a pending undo. Brokers and samples of 0.7.0 lack them. */
+  /** The steps with a pending undo. Samples of 0.7.0 lack them. */
   readonly undos?: readonly string[] | undefined
   readonly minVersion?: number | undefined
   /** Why the brokers would make a dead letter of this event. */
@@ -104,13 +104,12 @@ export async function* readWork(
 ): AsyncGenerator<Entry> {
   try {
     const context = { ...(await findQueue(core, name)), openCore: () => core }
-    const { topics, level } = context
+    const { topics } = context
     const states = await topicStates(context)
-    const head = { type: 'queue', topic: topics.normal, level: level.current, states } as const
+    const head = { type: 'queue', topic: topics.normal, states } as const
     if (states.normal === 'missing') yield { ...head, total: 0 }
-    else if (level.has('inbox') && (await isJobStore(context)))
-      yield* readStore(context, head, reading)
-    else yield unchecked('the check needs a job store and klamm.version 6')
+    else if (await isJobStore(context)) yield* readStore(context, head, reading)
+    else yield unchecked('the check needs a job store')
   } catch (error) {
     if (!isDenied(error)) throw error
     yield unchecked(`the user may not read its work: ${error.message}`)
@@ -157,13 +156,13 @@ async function* readStore(
   if (isBullmq) return yield unchecked('BullMQ runs this queue', total)
   const hasState = states !== undefined
   const schedulers = summaries.reduce((sum, each) => sum + each.schedulers, 0)
-  const hasPassedOver = !!lag?.passedOver && (await periodAfter(leaders, 0)) !== undefined
+  const hasPassedOver = !!lag?.passedOver
   const configs = await configsOf(context)
   yield { ...head, total, hasState, schedulers, hasPassedOver, subscription, configs }
   if (count('dead') > 0)
     yield { type: 'note', message: 'dead letters are not checked', count: count('dead') }
   for (const partition of summaries.keys()) {
-    for await (const entry of readPartition(leaders, partition, hasState, context)) {
+    for await (const entry of readPartition(leaders, partition, hasState)) {
       // An event that has become a job meanwhile is read from its topic below.
       const at = entry.type === 'job' && !entry.job.steps && lag && eventPositionOf(entry.job.id)
       const range = at ? lag?.partitions[at.partition] : undefined
@@ -207,24 +206,14 @@ async function* readEvents(
   }
 }
 
-/** Undefined if the leader is too old for the query. */
-async function periodAfter(
-  leaders: Leaders,
-  after: number,
-): Promise<PassedRanges | null | undefined> {
-  return await leaders
-    .query(0, { op: 'passedRanges', after })
-    .catch(error => (hasCode(error, 'INVALID_REQUEST') ? undefined : Promise.reject(error)))
-}
-
 async function* readPassedOver(
   leaders: Leaders,
   topic: string,
   { eventOf, wants }: Reading,
 ): AsyncGenerator<Entry> {
   const { offsets: starts } = await positionOf(leaders.core, topic, 'start')
-  let period = await periodAfter(leaders, 0)
-  for (; period; period = await periodAfter(leaders, period.number)) {
+  const periodAfter = (after: number) => leaders.query(0, { op: 'passedRanges', after })
+  for (let period = await periodAfter(0); period; period = await periodAfter(period.number)) {
     const { counts, ranges, settled, deliveries, unnamed } = period
     if (counts.others === 0 && !counts.names.some(({ name }) => wants(name))) continue
     for (const [index, range] of ranges.entries()) {
@@ -243,7 +232,6 @@ async function* readPassedOver(
       }
     }
   }
-  if (period === undefined) yield unchecked('further passed-over events are not read')
 }
 
 async function configsOf(context: QueueContext): Promise<StoredQueue['configs']> {
@@ -263,18 +251,16 @@ async function* readPartition(
   leaders: Leaders,
   at: number,
   hasState: boolean,
-  { level }: QueueContext,
 ): AsyncGenerator<Entry> {
   for await (const scheduler of paged(page => leaders.query(at, { op: 'schedulers', ...page })))
     yield { type: 'scheduler', scheduler }
   // One list of all states misses no job that changes its state, and new jobs do not prolong it.
-  const further = level.has('deploys') ? (['replay'] as const) : []
-  const list = { op: 'list', order: 'newest', parts: ['data', 'steps', ...further] } as const
+  const list = { op: 'list', order: 'newest', parts: ['data', 'steps', 'replay'] } as const
   for await (const described of paged(page => leaders.query(at, { ...list, ...page }))) {
     const { state: status, minWorkerVersion: minVersion } = described
     if (!unfinished.some(each => each === status)) continue
-    const job = asClaimed(described, level.has('exactReplay'))
-    const key = hasState && job.replay && job.rules?.group
+    const job = asClaimed(described)
+    const key = hasState && hasSteps(job) && job.rules?.group
     const state = key ? (await leaders.query(at, { op: 'state', key }))?.value : undefined
     yield {
       type: 'job',
@@ -308,21 +294,15 @@ export function undoOf(name: string, { steps = [] }: Pick<ClaimedJob, 'steps'>):
   return { name, rank: own.some(step => step.endedAt) ? last : last - 0.5, attempt: 1 }
 }
 
-function asClaimed(job: DescribedJob, mayBeExact: boolean): StoredJob['job'] {
+function asClaimed(job: DescribedJob): StoredJob['job'] {
   const { id, name, rules, timestamp, attemptsMade, steps = [], undo } = job
   const stepEnds = Math.max(0, ...steps.map(({ order = 0 }) => order))
   const pending = (undo?.steps ?? []).filter(({ state }) => state === 'pending')
-  // Below level 8 a listing lacks the mode, but only the older rules store a hash of the code.
-  const isExact =
-    job.replay?.isExact ??
-    (mayBeExact &&
-      steps.some(({ after }) => after !== undefined) &&
-      steps.every(({ code }) => code === undefined))
   return {
     ...{ id, name, rules, timestamp, attemptsMade, data: null },
     ...job.payload,
     ...(steps.length > 0 && { steps, stepEnds }),
-    ...(isExact && steps.length + pending.length > 0 && { replay: 'exact' }),
+    ...(job.replay?.isExact && steps.length + pending.length > 0 && { replay: 'exact' }),
     ...(job.flow && { hasDependencies: true }),
     ...(undo?.state === 'running' && { undo: pending.map(({ name }) => undoOf(name, job)) }),
   }

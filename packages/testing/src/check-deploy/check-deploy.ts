@@ -80,8 +80,6 @@ interface Rules {
   readonly timeoutMs: number
   /** Whether the queue is outside the build, and declared as that of another service. */
   isForeign(queue: string): boolean
-  /** Whether work in any further queue fails the check. */
-  readonly checksAllQueues: boolean
 }
 
 function rulesOf(
@@ -103,7 +101,6 @@ function rulesOf(
   return {
     timeoutMs,
     isForeign: queue => queue !== '' && !workers.has(queue) && isListed?.(queue) === true,
-    checksAllQueues: true,
   }
 }
 
@@ -120,14 +117,9 @@ async function* readCluster(
   yield* readOtherQueues(core, workers, rules?.isForeign)
 }
 
-function addRemark(
-  findings: Findings,
-  line: Extract<Line, { message: string }>,
-  rules: Rules,
-): void {
+function addRemark(findings: Findings, line: Extract<Line, { message: string }>): void {
   const { queue, type, message, count, other } = line
-  if (other !== undefined && rules.checksAllQueues)
-    findings.add(other, [count > 0 ? 'held' : 'unchecked', message], count)
+  if (other !== undefined) findings.add(other, [count > 0 ? 'held' : 'unchecked', message], count)
   else findings.add(queue, [type, message], count)
   if (message === omitsSimilar) findings.addPartial(queue, message, count)
   if (other || type === 'unchecked' || message === omitsSimilar) findings.counts.unread += count
@@ -157,7 +149,7 @@ async function checkAll(
       if (rules.isForeign(other ?? queue) || workers.has(other ?? '')) continue
       unseen.delete(queue)
       if (line.type === 'job') findings.counts.read += 1
-      if ('message' in line) addRemark(findings, line, rules)
+      if ('message' in line) addRemark(findings, line)
       else if (line.type === 'queue' && code)
         checks.set(queue, new QueueCheck(core, code, line, findings, rules.timeoutMs))
       else if (check !== undefined) {
@@ -170,7 +162,7 @@ async function checkAll(
         })
       } else if (line.type === 'job') findings.add(queue, ['held', noWorker], line.job.id)
       else if (line.type === 'scheduler' || line.type === 'passedOver')
-        findings.add(queue, [rules.checksAllQueues ? 'held' : 'note', noWorker], 1)
+        findings.add(queue, ['held', noWorker], 1)
       if (++count % linesPerTurn === 0) await core.env.clock.sleep(0)
       while (weight >= inFlight.weight) await nextEnd()
       if (errors.length > 0) break
@@ -200,7 +192,7 @@ function workersOf(build: DeployBuild): Workers {
   }
   for (const [definition, handlers, options] of build) {
     const link = Reflect.get(Object(definition), deployLink)
-    demand(link !== undefined && !!handlers, `${shape}, with definitions of klamm 0.7.0 or later`)
+    demand(link !== undefined && !!handlers, shape)
     if (typeof link !== 'function') {
       checkNames(
         `the check of ${definition.name}`,

@@ -13,7 +13,6 @@ import {
   declarationChanges,
   type Entry,
   type Forecast,
-  levels,
   type StoredJob,
   type StoredQueue,
   type WorkerCode,
@@ -41,15 +40,13 @@ export class QueueCheck {
     timeoutMs: number,
   ) {
     const { subscriber, kinds, target } = code
-    const hasLevel = queue.level >= levels.deploys
     this.#code = code
     this.#queue = queue
     this.#findings = findings
     this.#runs = new DryRuns(core, code, queue, timeoutMs)
     this.#add = (forecast, subject) => forecast && findings.add(target.name, forecast, subject)
-    const deliversLate = hasLevel && subscriber?.deliversLate
     this.#subscribers = subscriber && {
-      current: [{ ...subscriber, deliversLate, events: [...kinds.keys()], sequence: 1 }],
+      current: [{ ...subscriber, events: [...kinds.keys()], sequence: 1 }],
       ...{ lost: [], former: [], hasWorker: true, unnamed: subscriber.unnamed ?? '' },
       everHandled: queue.subscription?.events ?? subscriber.known ?? [],
     }
@@ -64,8 +61,7 @@ export class QueueCheck {
       const forecast =
         (await this.#forecast(entry)) ??
         (await this.#runs.forecastSignals(entry)) ??
-        (await this.#runs.forecastUndos(entry)) ??
-        this.#unreadSignals(entry)
+        (await this.#runs.forecastUndos(entry))
       const gap = this.#gapIn(entry)
       if (forecast?.[0] === 'unchecked') this.#findings.counts.unchecked += 1
       if (forecast === undefined && gap !== undefined) this.#findings.counts.inPart += 1
@@ -88,7 +84,7 @@ export class QueueCheck {
       ...new Set(unvalidated.map(([signal]) => `its signal ${signal} has no schema`)),
       job.hasDependencies && 'the results of its dependencies are not read',
       job.steps && 'its remaining steps and undos may misread the stored results',
-      job.steps && !job.undo && !undos && 'reading its undos needs brokers and samples of 0.8.0',
+      job.steps && !job.undo && !undos && 'reading its undos needs a newer sample',
     ].filter(Boolean)
     return gaps.length > 0 ? `"${name}": ${gaps.join('; ')}` : undefined
   }
@@ -115,7 +111,7 @@ export class QueueCheck {
         const fate = this.#subscribers?.current[0]?.deliversLate
           ? 'be delivered'
           : 'wait for an operator'
-        const unread: Forecast = ['unchecked', `reading ${what} needs brokers and samples of 0.8.0`]
+        const unread: Forecast = ['unchecked', `reading ${what} needs a newer sample`]
         this.#add(queue.hasPassedOver ? ['change', `${what} would ${fate}`] : unread, count)
       } else if (code.subscriber?.skips?.includes(name))
         this.#add(['change', `${what} would be forgotten`], count)
@@ -164,21 +160,6 @@ export class QueueCheck {
     return verdictOn(name, known) === 'skip'
       ? ['change', `the build ignores "${name}"`]
       : ['skipped', `${problem}; if that is intended, list it in skip`]
-  }
-
-  /** An open wait takes its signal immediately, but older brokers do not list an early one. */
-  #unreadSignals({ job: { name, steps = [], undo } }: StoredJob): Forecast | undefined {
-    if (this.#queue.level >= levels.deploys) return undefined
-    for (const [signal, { validates }] of this.#code.kinds.get(name)?.signals ?? []) {
-      const isTaken = steps.some(step =>
-        step.event || step.events
-          ? step.endedAt === undefined && (step.events ?? [step.event]).includes(signal)
-          : step.kind === 'event' && step.name === signal,
-      )
-      if (validates && !isTaken && !undo)
-        return ['unchecked', `reading the early signals of "${name}" needs klamm.version 8`]
-    }
-    return undefined
   }
 }
 

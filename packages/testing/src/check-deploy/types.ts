@@ -24,11 +24,11 @@ export type DeployBuild = readonly (readonly [
 export interface CheckDeployOptions {
   /** A client of the cluster, or a file of `saveDeploySample`. */
   readonly against: Kafka | string | URL
-  /** Fails for work that can be checked only in part, and for queues outside the build. */
+  /** Fails for work that can be checked only in part. */
   readonly strict?: boolean | undefined
   /**
-   * The queues and subscriptions (`topic:name`) of other services. With this option, `strict` or
-   * `defaults: '0.8'`, work in any further queue outside the build fails the check.
+   * The queues and subscriptions (`topic:name`) of other services. Work in any further queue
+   * outside the build fails the check.
    */
   readonly otherQueues?: readonly (string | RegExp)[] | undefined
   /** Returns true for a finding that must not fail the check. It stays in the report. */

@@ -55,13 +55,6 @@ const differing: Record<string, [JobHandler, RegExp]> = {
     },
     /after the step 'charge': it does not call step.run\('ship'\)/,
   ],
-  'a method of a stored error': [
-    async (_, { step }) => {
-      const error = await step.run('card', () => Promise.reject(new Declined())).catch(e => e)
-      return 'explain' in error
-    },
-    /after the step 'card': it returned false, but at first it returned true/,
-  ],
   'a variable that a step sets before a sleep': [
     async (_, { step }) => {
       let total = 0
@@ -132,15 +125,18 @@ test('state and enqueued jobs are reported, and must not differ after an interru
 })
 
 test('error classes, a key from a step and a random id that no step uses pass', async () => {
-  const { result } = await checkHandler(async (job, { step }) => {
-    const runId = randomUUID()
-    const log = () => job.log(runId)
-    const key = await step.run('key', () => randomUUID())
-    await log()
-    await job.write(key)
-    const error = await step.run('card', () => Promise.reject(new Declined(key))).catch(e => e)
-    return error instanceof Declined
-  })
+  const { result } = await checkHandler(
+    async (job, { step }) => {
+      const runId = randomUUID()
+      const log = () => job.log(runId)
+      const key = await step.run('key', () => randomUUID())
+      await log()
+      await job.write(key)
+      const error = await step.run('card', () => Promise.reject(new Declined(key))).catch(e => e)
+      return error instanceof Declined
+    },
+    { errors: { Declined } },
+  )
   expect(result).toBe(true)
 })
 
@@ -197,7 +193,7 @@ test('real awaits, timeouts, inner steps and sleeps of random length pass', asyn
       const child = step.invoke('child', { name: 'q' }, 1, { jobId: 'a', key: 'b', delay: day })
       return [await hung, won, await child.catch(e => [e.message, e.cause instanceof Declined])]
     },
-    { invoked: { child: new Declined('no') } },
+    { invoked: { child: new Declined('no') }, errors: { Declined } },
   )
   expect(result).toEqual(['ERR_JOB_TIMEOUT', 1, ['job child failed: no', true]])
 })
@@ -259,9 +255,9 @@ test('a wait for several events gets their values in the order of its list', asy
   expect(result).toEqual(['message 1', 'message 2', 'stop 3', 'late'])
 })
 
-test('an exact handler gets its listed classes, and the values of its definition', async () => {
+test('a handler gets its listed classes, and the values of its definition', async () => {
   class Declined extends Error {}
-  const { jobs } = defineQueue('exact', { replay: 'exact', jobs: { order: {} } })
+  const { jobs } = defineQueue('exact', { jobs: { order: {} } })
   const order: HandlerOf<typeof jobs.order> = async (_, { step }) => {
     const at = await step.run('at', () => new Date(5), { undo: at => at?.getTime() })
     const own = await step.run('pay', () => Promise.reject(new Declined())).catch(error => error)

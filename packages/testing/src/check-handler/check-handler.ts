@@ -76,7 +76,7 @@ export function checkHandler<
   options: Given &
     Omit<
       CheckHandlerOptions<InputOf<Given['job']>>,
-      'name' | 'signals' | 'replay' | 'removedSteps' | 'addedSteps'
+      'name' | 'signals' | 'replay' | 'removedSteps'
     > & {
       readonly signals?: Partial<SignalsOf<Given['job']>> | undefined
     },

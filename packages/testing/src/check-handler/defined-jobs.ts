@@ -25,20 +25,12 @@ export async function storedOptions(options: Options): Promise<Options> {
   return { ...options, name: kind.name, data: await kind.data.store(options.data), signals, events }
 }
 
-export function replayOptionsOf({
-  job,
-  replay,
-  removedSteps,
-  addedSteps,
-  errors,
-}: Options): ReplayOptions {
+export function replayOptionsOf({ job, removedSteps, errors }: Options): ReplayOptions {
   const link = { endsFailedReplays: true }
-  const given = { replay, removedSteps, addedSteps, errors, [replayLink]: link }
+  const given = { removedSteps, errors, [replayLink]: link }
   if (job === undefined) return given
-  if ((replay ?? removedSteps ?? addedSteps) !== undefined)
-    throw new ConfigError(
-      'checkHandler: addedSteps, replay and removedSteps come from the definition of job',
-    )
+  if (removedSteps !== undefined)
+    throw new ConfigError('checkHandler: removedSteps comes from the definition of job')
   const { values, ...defined } = (linkOf(job) as JobKind).replay ?? {}
   const linked = { ...defined, [replayLink]: { ...link, values } }
   return { ...linked, errors: withErrors(defined.errors, errors) }
@@ -46,8 +38,8 @@ export function replayOptionsOf({
 
 /** The value of a step, as a replay gets it. */
 export function copyOfValue(value: unknown, step: string, { job }: Options): unknown {
-  const { replay, values } = (linkOf(job) as JobKind | undefined)?.replay ?? {}
-  if (replay && values) return values.restore(values.store(value, step))
+  const { values } = (linkOf(job) as JobKind | undefined)?.replay ?? {}
+  if (values) return values.restore(values.store(value, step))
   return JSON.parse(JSON.stringify({ value })).value
 }
 

@@ -6,14 +6,13 @@ import type { Job, JobContext, JobHandler, Steps } from '@klamm/client'
 import {
   definedOf,
   type FailedTry,
-  runEndedError,
   runOf,
   type StepRequest,
   toStored,
 } from '@klamm/client/internal'
 import type { CheckHandlerOptions } from './check-handler.ts'
 import type { CheckQueues } from './check-queues.ts'
-import { asInWorker, replayOptionsOf } from './defined-jobs.ts'
+import { asInWorker } from './defined-jobs.ts'
 import { checkedJob, type Effects, notingEffects } from './handler-arguments.ts'
 import type { Pace } from './paced-broker.ts'
 
@@ -118,7 +117,7 @@ export abstract class Trial implements Pace {
   /** Ends the run as a closing worker does, or else fails the job. */
   protected interrupt(cause: 'closing' | 'failed' = 'closing'): void {
     const run = this.#leave()
-    run?.abort(cause, this.#abortReason())
+    run?.abort(cause, abortReason())
     run?.skipGracePeriod()
   }
 
@@ -173,12 +172,6 @@ export abstract class Trial implements Pace {
     }
   }
 
-  /** Only a legacy run rejects its open calls with it, and so needs `process.emit` wrapped. */
-  #abortReason(): Error {
-    if (replayOptionsOf(this.check.options).replay !== 'exact') return runEndedError() as Error
-    return Object.assign(new Error('checkHandler has ended this run'), { code: 'ERR_ABORTED' })
-  }
-
   #noting(steps: Steps, run: Run): Steps {
     const noted = Object.entries(steps).map(([method, call]) => {
       const noteAndCall = (name: string, ...rest: unknown[]): unknown => {
@@ -215,8 +208,6 @@ export abstract class Trial implements Pace {
     const { open, begin, trace, save, fail } = host
     this.#run = run
     this.#heard()
-    // Another process knows none of the classes of errors that this one has seen.
-    run.errorClasses = new Map()
     this.#answerChildren(run)
     host.open = onEnd => {
       const history = open.call(host, step => {
@@ -352,7 +343,7 @@ export abstract class Trial implements Pace {
     this.#leave()
     if (step !== undefined) this.onEnd(step)
     void this.check.jobs.cancel(this.#id).then(() => {
-      run.abort('cancelled', this.#abortReason())
+      run.abort('cancelled', abortReason())
       run.skipGracePeriod()
     })
   }
@@ -375,4 +366,8 @@ export abstract class Trial implements Pace {
 
 export function withBigInts(_key: string, value: unknown): unknown {
   return typeof value === 'bigint' ? `${value}` : value
+}
+
+function abortReason(): Error {
+  return Object.assign(new Error('checkHandler has ended this run'), { code: 'ERR_ABORTED' })
 }

@@ -3,13 +3,10 @@
 import { type Steps, UnrecoverableError } from '@klamm/client'
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
-import { ClusterLevel } from '../../../../packages/client/src/queue/common/cluster-level.ts'
 import { describeStuck } from '../../../../packages/inspect/src/state/core/stuck-text.ts'
 import { type Code, withBuilds } from '../builds.ts'
 
 type Service = Parameters<Parameters<typeof withBuilds>[1]>[0]
-
-const [exact, newest] = [{ replay: 'exact' }, { defaults: '0.7' }]
 
 function bug(): never {
   throw new TypeError('no card')
@@ -51,7 +48,7 @@ const faults = {
 >
 
 test.for(Object.entries(faults))('a build that %s holds the job until a rollback', ([, fault]) =>
-  withBuilds(exact, async service => {
+  withBuilds({}, async service => {
     await begin(service)
     await service.deploy(saga(service, fault.at), fault.options, fault.worker)
     await service.wake()
@@ -65,7 +62,7 @@ test.for(Object.entries(faults))('a build that %s holds the job until a rollback
 )
 
 test.for(Object.entries(faults))('a build that %s loses no undo', ([, fault]) =>
-  withBuilds(exact, async service => {
+  withBuilds({}, async service => {
     await begin(service)
     await service.deploy(saga(service, fault.at), fault.options, fault.worker)
     await service.orders.cancel('a')
@@ -79,7 +76,7 @@ test.for(Object.entries(faults))('a build that %s loses no undo', ([, fault]) =>
 )
 
 test('each further worker tries a held job once, and retry lets all try again', () =>
-  withBuilds(exact, async service => {
+  withBuilds({}, async service => {
     const top = vi.fn<() => unknown>(bug)
     await begin(service)
     await service.deploy(saga(service, { top }))
@@ -93,7 +90,7 @@ test('each further worker tries a held job once, and retry lets all try again', 
   }))
 
 test('UnrecoverableError ends the job, but only an operator skips its undo', () =>
-  withBuilds(newest, async service => {
+  withBuilds({}, async service => {
     await begin(service)
     await service.deploy(saga(service, { top: () => Promise.reject(new UnrecoverableError('no')) }))
     await service.wake()
@@ -107,27 +104,23 @@ test('UnrecoverableError ends the job, but only an operator skips its undo', () 
     expect(await service.job()).toMatchObject({ state: 'dead', undo })
   }))
 
-test.for<[string, object, Code, string]>([
-  ['a TypeError', newest, bug, 'waiting'],
-  ['a TypeError without the option', exact, bug, 'dead'],
-  ['an Error', newest, () => Promise.reject(new Error('declined')), 'dead'],
-  ['a TypeError in a step', newest, step => step.run('fetch', bug), 'dead'],
-])('after the last stored step: %s', ([, options, end, state]) =>
-  withBuilds(options, async service => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+test.for<[string, Code, string]>([
+  ['a TypeError', bug, 'waiting'],
+  ['an Error', () => Promise.reject(new Error('declined')), 'dead'],
+  ['a TypeError in a step', step => step.run('fetch', bug), 'dead'],
+])('after the last stored step: %s', ([, end, state]) =>
+  withBuilds({}, async service => {
     await begin(service)
     await service.deploy(saga(service, { end }))
     await service.wake()
     expect((await service.job())?.state).toBe(state)
-    const warnings = warn.mock.calls.map(([, details]) => details)
-    expect(warnings).toEqual(options === exact ? [{ code: 'KLAMM_JOB_NOT_HELD' }] : [])
     await service.deploy(saga(service))
     expect(service.seen).toEqual(['charge', state === 'dead' ? 'undo charge' : 'ship'])
   }),
 )
 
 test('a build that no longer catches a stored failure does not repeat its step', () =>
-  withBuilds(exact, async ({ deploy, add, wake, act, nap, seen, job }) => {
+  withBuilds({}, async ({ deploy, add, wake, act, nap, seen, job }) => {
     const card = vi.fn().mockRejectedValueOnce(new Error('declined'))
     const code = (catches: boolean) => async (step: Steps) => {
       await step.run('card', card).catch(catches ? () => act(step, 'invoice') : undefined)
@@ -142,57 +135,18 @@ test('a build that no longer catches a stored failure does not repeat its step',
     expect((await job())?.state).toBe('completed')
   }))
 
-test('an added step is retried, and its failure is that of the job', () =>
-  withBuilds(exact, async service => {
-    const check = vi.fn(bug)
-    await begin(service)
-    const middle: Code = step => step.run('check', check)
-    await service.deploy(saga(service, { middle }), { addedSteps: ['check'] })
-    await service.wake()
-    expect([service.seen, check.mock.calls.length]).toEqual([['charge', 'undo charge'], 3])
-  }))
-
-test('a cancelled job whose handler reads the result of an added step keeps its undo', () =>
-  withBuilds(exact, async service => {
-    await begin(service)
-    const top: Code = async step => (await step.run('check', () => ({ risk: 1 }))).risk
-    await service.stop()
-    await service.orders.cancel('a')
-    await service.deploy(saga(service, { top }), { addedSteps: ['check'] })
-    expect((await service.job())?.held?.error).toContain("reading 'risk'")
-    await service.deploy(saga(service))
-    expect(service.seen).toEqual(['charge', 'undo charge'])
-  }))
-
-test('at klamm.version 7 the job is held without its error', () =>
-  withBuilds(exact, async service => {
-    using _current = vi.spyOn(ClusterLevel.prototype, 'current', 'get').mockReturnValue(7)
-    await begin(service)
-    await service.deploy(saga(service, { top: bug }))
-    await service.wake()
-    expect((await service.job())?.held).toEqual({ step: 'charge', reason: 'missing' })
-    await service.deploy(saga(service))
-    expect(service.seen).toEqual(['charge', 'ship'])
-  }))
-
 const deleted = (): Promise<never> => Promise.reject(new Error('the account is deleted'))
 
-test.for<[object, object, string]>([
-  [exact, { use: [deleted] }, 'dead'],
-  [exact, { use: [deleted], holdFailedReplays: true }, 'waiting'],
-  [exact, { use: [bug], holdFailedReplays: false }, 'dead'],
-  [newest, { use: [deleted] }, 'waiting'],
-])('with %j and the failing middleware of %j, the job is %s', ([options, worker, state]) =>
-  withBuilds(options, async service => {
+test('a middleware that fails with an error of its own holds the job', () =>
+  withBuilds({}, async service => {
     await begin(service)
-    await service.deploy(saga(service), {}, worker)
+    await service.deploy(saga(service), {}, { use: [deleted] })
     await service.wake()
-    expect((await service.job())?.state).toBe(state)
-  }),
-)
+    expect((await service.job())?.held?.error).toBe('the account is deleted')
+  }))
 
 test('a failed replay is tried again with a back-off, until its outage is over', () =>
-  withBuilds(newest, async service => {
+  withBuilds({}, async service => {
     const top = vi.fn<() => unknown>(() => Promise.reject(new Error('no database')))
     await begin(service)
     await service.deploy(saga(service, { top }))

@@ -1,55 +1,52 @@
 // Deploys that change the steps of a handler: behind `step.patched`, or by renaming a step.
 
 import type { PatchOptions, Steps } from '@klamm/client'
-import { typed } from '@klamm/client/queue'
-import { describe, expect, test, vi } from 'vitest'
+import { defineQueue, typed } from '@klamm/client/queue'
+import { expect, test, vi } from 'vitest'
 import { checkHandler } from '../../../../packages/testing/src/check-handler/check-handler.ts'
 import { type Code, withBuilds } from '../builds.ts'
+import { onStore } from '../world.ts'
 
-const newest = { defaults: '0.7' }
-
-describe.for([newest, {}])('after a first build with %j', first => {
-  test('a patch in a loop applies from the next turn if it has its name, and else to new jobs', () =>
-    withBuilds({}, async ({ deploy, add, wake, act, nap, seen }) => {
-      const billing = (isNew: boolean) => async (step: Steps) => {
-        for (const month of [1, 2]) {
-          if (isNew && step.patched('fee')) await act(step, `fee ${month}`)
-          if (isNew && step.patched(`check ${month}`)) await act(step, `check ${month}`)
-          await nap(step, `month ${month}`)
-        }
+test('a patch in a loop applies from the next turn if it has its name, and else to new jobs', () =>
+  withBuilds({}, async ({ deploy, add, wake, act, nap, seen }) => {
+    const billing = (isNew: boolean) => async (step: Steps) => {
+      for (const month of [1, 2]) {
+        if (isNew && step.patched('fee')) await act(step, `fee ${month}`)
+        if (isNew && step.patched(`check ${month}`)) await act(step, `check ${month}`)
+        await nap(step, `month ${month}`)
       }
-      await deploy(billing(false), first)
-      await add()
-      await deploy(billing(true), newest)
-      await wake()
-      expect(seen.splice(0)).toEqual(['check 2'])
-      await add('b')
-      await wake()
-      expect(seen).toEqual(['fee 1', 'check 1', 'fee 2', 'check 2'])
-    }))
+    }
+    await deploy(billing(false))
+    await add()
+    await deploy(billing(true))
+    await wake()
+    expect(seen.splice(0)).toEqual(['check 2'])
+    await add('b')
+    await wake()
+    expect(seen).toEqual(['fee 1', 'check 1', 'fee 2', 'check 2'])
+  }))
 
-  test('old and new jobs are undone along their own branches', () =>
-    withBuilds({}, async ({ orders, deploy, add, rest, act, nap, seen }) => {
-      const code = (isNew: boolean) => async (step: Steps) => {
-        if (isNew && step.patched('check')) (await act(step, 'check')).toFixed()
-        await act(step, 'charge')
-        await nap(step)
-      }
-      await deploy(code(false), first)
-      await add()
-      await deploy(code(true), newest)
-      await add('b')
-      for (const id of ['a', 'b']) await orders.cancel(id).then(rest)
-      expect(seen.slice(3)).toEqual(['undo charge', 'undo charge', 'undo check'])
-    }))
-})
+test('old and new jobs are undone along their own branches', () =>
+  withBuilds({}, async ({ orders, deploy, add, rest, act, nap, seen }) => {
+    const code = (isNew: boolean) => async (step: Steps) => {
+      if (isNew && step.patched('check')) (await act(step, 'check')).toFixed()
+      await act(step, 'charge')
+      await nap(step)
+    }
+    await deploy(code(false))
+    await add()
+    await deploy(code(true))
+    await add('b')
+    for (const id of ['a', 'b']) await orders.cancel(id).then(rest)
+    expect(seen.slice(3)).toEqual(['undo charge', 'undo charge', 'undo check'])
+  }))
 
 test.for([
   ['adds', [], ['check']],
   ['removes', ['check'], []],
   ['renames', ['charge'], ['pay']],
 ] as const)('each deploy of a patch that %s a step can be rolled back', ([, before, after]) =>
-  withBuilds(newest, async ({ orders, deploy, add, act, rest, job }) => {
+  withBuilds({}, async ({ orders, deploy, add, act, rest, job }) => {
     const builds: [(step: Steps) => boolean, object?][] = [
       [() => false],
       [step => step.patched('p', { enabled: false })],
@@ -80,18 +77,15 @@ test.for([
   }),
 )
 
-test('a rename with both names listed is held, and impliedBy releases the jobs of both builds', () =>
-  withBuilds(newest, async ({ deploy, add, wake, act, nap, seen, job }) => {
+test('a rename is held, and impliedBy releases the jobs of both builds', () =>
+  withBuilds({}, async ({ deploy, add, wake, act, nap, seen, job }) => {
     const code =
       (name: (step: Steps) => string): Code =>
       step =>
         act(step, name(step)).then(() => nap(step))
     await deploy(code(() => 'charge'))
     await add()
-    await deploy(
-      code(() => 'pay'),
-      { removedSteps: ['charge'], addedSteps: ['pay'] },
-    )
+    await deploy(code(() => 'pay'))
     await wake()
     await add('b')
     expect((await job())?.held).toEqual({ step: 'charge', reason: 'missing', newStep: 'pay' })
@@ -101,20 +95,36 @@ test('a rename with both names listed is held, and impliedBy releases the jobs o
     expect(seen).toEqual(['charge', 'pay'])
   }))
 
-test('without the option, such a rename runs again, with a warning', () =>
-  withBuilds({ replay: 'exact' }, async ({ deploy, add, wake, act, nap, seen }) => {
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    await deploy(step => act(step, 'charge').then(() => nap(step)))
-    await add()
-    const lists = { removedSteps: ['charge'], addedSteps: ['pay'] }
-    await deploy(step => act(step, 'pay').then(() => nap(step)), lists)
-    await wake()
-    expect(seen).toEqual(['charge', 'pay'])
-    expect(warn.mock.lastCall?.[1]).toEqual({ code: 'KLAMM_STEP_RENAMED' })
-  }))
+test.for(['defineQueue', 'kafka.queue'])(
+  'with no option, a worker of %s holds a job whose finished step was renamed',
+  kind =>
+    onStore(async (client, { clock }) => {
+      const charged: string[] = []
+      const orders = defineQueue('orders', { client, jobs: { order: {} } })
+      const deploy = async (name: string) => {
+        const order = async (_: unknown, { step }: { step: Pick<Steps, 'run' | 'sleep'> }) => {
+          await step.run(name, () => charged.push(name))
+          await step.sleep('nap', 5_000)
+        }
+        return kind === 'defineQueue'
+          ? await orders.worker({ order })
+          : (await client.queue('orders')).worker(order)
+      }
+      const [first, job] = [await deploy('charge'), await orders.add('order')]
+      await clock.sleep(1_000)
+      await first.close()
+      await deploy('pay')
+      await clock.sleep(600_000)
+      const held = { step: 'charge', reason: 'missing', newStep: 'pay' }
+      expect(await orders.getJob(job.id)).toMatchObject({ state: 'waiting', attemptsMade: 0, held })
+      await deploy('charge')
+      await job.waitUntilFinished()
+      expect(charged).toEqual(['charge'])
+    })(),
+)
 
 test.for(['a step', 'an await'])('a rename after %s is held while another branch backs off', how =>
-  withBuilds({ ...newest, backoff: { type: 'fixed', delay: 100_000 } }, async service => {
+  withBuilds({ backoff: { type: 'fixed', delay: 100_000 } }, async service => {
     const { deploy, add, wake, act, seen, job, clock } = service
     const mail = vi.fn().mockRejectedValueOnce(new Error('down'))
     const code = (name: string) => async (step: Steps) => {
@@ -136,7 +146,7 @@ test.for(['a step', 'an await'])('a rename after %s is held while another branch
 )
 
 test('a job whose step with an undo was cut off keeps the old branch', () =>
-  withBuilds({ ...newest, backoff: { type: 'fixed', delay: 100_000 } }, async service => {
+  withBuilds({ backoff: { type: 'fixed', delay: 100_000 } }, async service => {
     const { deploy, add, wake, act, seen } = service
     await deploy(step => step.run('charge', () => new Promise(() => {}), { undo() {}, timeout: 9 }))
     await add()
@@ -146,7 +156,7 @@ test('a job whose step with an undo was cut off keeps the old branch', () =>
   }))
 
 test('a job keeps the old branch for a step in the finally block of a failure that is retried', () =>
-  withBuilds({ ...newest, backoff: { type: 'fixed', delay: 100_000 } }, async service => {
+  withBuilds({ backoff: { type: 'fixed', delay: 100_000 } }, async service => {
     const { deploy, add, wake, act, seen, job } = service
     const mail = vi.fn().mockRejectedValueOnce(new Error('down'))
     const code = (isNew: boolean) => (step: Steps) =>
@@ -164,7 +174,7 @@ test.for<[Code, string]>([
   [step => step.patched('p', { enable: false } as PatchOptions), 'the options of step.patched'],
   [step => step.run('a', () => step.patched('p')), "call step.patched('p') before it"],
 ])('a misuse fails the job at once (%#)', ([code, message]) =>
-  withBuilds(newest, async ({ deploy, add, job }) => {
+  withBuilds({}, async ({ deploy, add, job }) => {
     await deploy(code)
     await add()
     const error = expect.stringContaining(message)
@@ -181,7 +191,7 @@ test.for([true, false])(
         await step.run(step.patched('p', { enabled }) ? 'pay' : 'charge', () => 1, { undo() {} })
         await step.sleep('nap', 10)
       },
-      { replay: 'exact', cancelAfter: 'nap' },
+      { cancelAfter: 'nap' },
     )
     const name = enabled ? 'pay' : 'charge'
     expect(checked).toMatchObject({ steps: ['first', name, 'nap'], undone: [name] })
@@ -189,7 +199,7 @@ test.for([true, false])(
 )
 
 test.for([true, false])('a new job reports a failure in a step (patch at the top: %s)', isAtTop =>
-  withBuilds(newest, async ({ deploy, add, act, seen }) => {
+  withBuilds({}, async ({ deploy, add, act, seen }) => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     const quote = vi.fn().mockRejectedValueOnce(new Error('down'))
     await deploy(async step => {
@@ -208,31 +218,23 @@ test.for([true, false])('a new job reports a failure in a step (patch at the top
   }),
 )
 
-test.for(['0.7', '0.8'])(
-  'a wait whose signal is renamed does not expire in silence (%s)',
-  defaults =>
-    withBuilds(
-      { defaults, jobs: { order: { signals: { ok: typed(), approved: typed() } } } },
-      async service => {
-        const { orders, deploy, add, wake, stop, act, seen, job } = service
-        using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-        const code = (name: string, event: string) => async (step: Steps) =>
-          act(step, `${(await step.waitForEvent(name, { event, timeout: 150_000 })) ?? 'expired'}`)
-        const queue = await orders.open()
-        await deploy(code('review', 'ok'))
-        await Promise.all([add(), add('b')])
-        await stop()
-        await queue.signal('b', 'ok', 'early')
-        await deploy(code('review', 'approved'))
-        await queue.signal('a', 'approved', 'late')
-        await wake()
-        if (defaults === '0.7') {
-          expect(warn.mock.lastCall?.[1]).toEqual({ code: 'KLAMM_WAIT_CHANGED' })
-          return expect(seen).toEqual(['early', 'expired'])
-        }
-        expect((await job())?.held?.error).toContain('misses the signal approved')
-        await deploy(code('approval', 'approved'), { removedSteps: ['review'] })
-        expect(seen).toEqual(['early', 'late'])
-      },
-    ),
-)
+test('a wait whose signal is renamed does not expire in silence', () =>
+  withBuilds(
+    { jobs: { order: { signals: { ok: typed(), approved: typed() } } } },
+    async service => {
+      const { orders, deploy, add, wake, stop, act, seen, job } = service
+      const code = (name: string, event: string) => async (step: Steps) =>
+        act(step, `${(await step.waitForEvent(name, { event, timeout: 150_000 })) ?? 'expired'}`)
+      const queue = await orders.open()
+      await deploy(code('review', 'ok'))
+      await Promise.all([add(), add('b')])
+      await stop()
+      await queue.signal('b', 'ok', 'early')
+      await deploy(code('review', 'approved'))
+      await queue.signal('a', 'approved', 'late')
+      await wake()
+      expect((await job())?.held?.error).toContain('misses the signal approved')
+      await deploy(code('approval', 'approved'), { removedSteps: ['review'] })
+      expect(seen).toEqual(['early', 'late'])
+    },
+  ))

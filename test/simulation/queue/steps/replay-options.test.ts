@@ -1,19 +1,17 @@
-// The options `replay`, `removedSteps` and `errors`, from a definition to its handlers.
+// The options `removedSteps` and `errors`, from a definition to its handlers.
 
 import { json } from '@klamm/client'
 import { defineMiddleware, defineQueue, type HandlerOf } from '@klamm/client/queue'
 import { expect, test, vi } from 'vitest'
-import { ClusterLevel } from '../../../../packages/client/src/queue/common/cluster-level.ts'
 import { explain } from '../../../../packages/inspect/src/index.ts'
 import { onStore } from '../world.ts'
 
 class Declined extends Error {}
-const [replay, jobs] = ['exact', { order: {} }] as const
+const jobs = { order: {} }
 
 test.for([
-  [{ replay: true }, /replay must be.*exact/],
   [{ removedSteps: 'a' }, /removedSteps must be an array/],
-  [{ addedSteps: [''] }, /addedSteps must be an array/],
+  [{ addedSteps: [''] }, /addedSteps is not an option.*step.patched/],
   [{ jobs: { order: { removedSteps: [1] } } }, /removedSteps must be an array/],
   [{ errors: [Declined] }, /errors must be an object of classes/],
   [{ errors: { Declined: undefined } }, /errors.Declined must be a class/],
@@ -25,7 +23,7 @@ test.for([undefined, json()])('each run and each undo gets the same copies (%#)'
   onStore(async client => {
     const name = serializer ? 'serialized' : 'plain'
     const options = { client, serializer, attempts: 1, jobs: { ...jobs, child: {} } }
-    const orders = defineQueue(name, { ...options, replay })
+    const orders = defineQueue(name, options)
     const [value, seen] = [{ at: new Date(1), ids: new Set([1n]) }, [] as unknown[]]
     const decline = () => Promise.reject(new Declined())
     const order: HandlerOf<typeof orders.jobs.order> = async (_, { step }) => {
@@ -43,21 +41,16 @@ test.for([undefined, json()])('each run and each undo gets the same copies (%#)'
 )
 
 test(
-  'a job keeps the mode of its first step, in both directions',
-  onStore(async (client, world) => {
-    const deploy = async (mode: 'exact' | undefined) => {
-      const orders = defineQueue('orders', { client, jobs, replay: mode })
-      await orders.worker(async (_, { step }) => {
-        await step.sleep('nap', 3_000)
-        return typeof (await step.run('at', () => new Date(1)))
-      })
-      const job = await orders.add('order')
-      await world.clock.sleep(2_000)
-      return job
-    }
-    const added = [await deploy(undefined), await deploy(replay), await deploy(undefined)]
-    const results = await Promise.all(added.map(job => job.waitUntilFinished()))
-    expect(results).toEqual(['string', 'object', 'string'])
+  'the options that have no effect are accepted, and rejectAfterUndo names its replacement',
+  onStore(async client => {
+    const idle = { continueAfterUndo: false, holdFailedReplays: true }
+    const orders = defineQueue('orders', { client, jobs, replay: 'exact' })
+    await orders.worker({ order: () => 1 }, idle)
+    const queue = await client.queue('plain')
+    queue.worker(() => 2, { ...idle, replay: 'exact' })
+    expect(await (await orders.add('order')).waitUntilFinished()).toBe(1)
+    expect(await (await queue.add('a', 1)).waitUntilFinished()).toBe(2)
+    expect(() => queue.worker(() => 3, { rejectAfterUndo: true } as object)).toThrow('onRunEnd')
   }),
 )
 
@@ -66,7 +59,7 @@ test(
   onStore(async (client, world) => {
     const deploy = async (pages: number, removedSteps: RegExp[]) => {
       const all = { ...jobs, other: { removedSteps } }
-      const orders = defineQueue('orders', { client, replay, jobs: all })
+      const orders = defineQueue('orders', { client, jobs: all })
       await orders.worker(async (_, { step }) => {
         for (let i = 0; i < pages; i++) await step.run(`page-${i}`, () => i)
         await step.sleep('nap', 3_000)
@@ -91,52 +84,33 @@ test(
   }),
 )
 
-test.for(['run', 'sleep'])('below klamm.version 7, step.%s waits', kind =>
+test(
+  'a step without attempts left makes the attempt the last',
   onStore(async (client, world) => {
-    using _current = vi.spyOn(ClusterLevel.prototype, 'current', 'get').mockReturnValue(6)
-    using _reaches = vi
-      .spyOn(ClusterLevel.prototype, 'reaches')
-      .mockImplementation(async n => n < 7)
-    const [queue, work] = [await client.queue('orders', { attempts: 1 }), vi.fn()]
-    queue.worker(
-      (_, { step }) => (kind === 'run' ? step.run('a', work) : step.sleep('a', 1)).catch(work),
-      { replay },
+    const orders = defineQueue('orders', { client, jobs, backoff: false })
+    const seen: unknown[] = []
+    const note = defineMiddleware((job, _, next) =>
+      next().finally(() => seen.push(job.isLastAttempt)),
     )
-    const job = await queue.add('order', 1)
-    await world.clock.sleep(40_000)
-    expect(await queue.getJob(job.id)).toMatchObject({ state: 'delayed', attemptsMade: 0 })
-    expect(work).not.toHaveBeenCalled()
-  })(),
-)
-
-test.for([replay, undefined])(
-  'a step without attempts left makes the attempt the last (%s)',
-  mode =>
-    onStore(async (client, world) => {
-      const orders = defineQueue('orders', { client, jobs, replay: mode, backoff: false })
-      const seen: unknown[] = []
-      const note = defineMiddleware((job, _, next) =>
-        next().finally(() => seen.push(job.isLastAttempt)),
-      )
-      const worker = await orders.worker(
-        (job, { step }) =>
-          step.run('a', () => Promise.reject(new Error()), {
-            attempts: job.attemptsMade || undefined,
-          }),
-        { use: [note] },
-      )
-      worker.on('failed', job => seen.push(job.isLastAttempt))
-      await orders.add('order')
-      await world.clock.sleep(1_000)
-      expect(seen).toEqual([false, false, true, true])
-    })(),
+    const worker = await orders.worker(
+      (job, { step }) =>
+        step.run('a', () => Promise.reject(new Error()), {
+          attempts: job.attemptsMade || undefined,
+        }),
+      { use: [note] },
+    )
+    worker.on('failed', job => seen.push(job.isLastAttempt))
+    await orders.add('order')
+    await world.clock.sleep(1_000)
+    expect(seen).toEqual([false, false, true, true])
+  }),
 )
 
 test(
-  'a share consumer and a batch worker leave an exact job to a worker that can replay it',
+  'a share consumer and a batch worker leave a job with steps to a worker that can replay it',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('q')
-    const start = () => queue.worker((_, { step }) => step.sleep('nap', 3_000), { replay })
+    const start = () => queue.worker((_, { step }) => step.sleep('nap', 3_000))
     const [first, job] = [start(), await queue.add('exact', 1)]
     await world.clock.sleep(1_000)
     await first.close()

@@ -4,12 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Steps } from '@klamm/client'
 import { defineQueue, type JobMiddleware, typed } from '@klamm/client/queue'
 import pLimit from 'p-limit'
-import { expect, onTestFinished, test, vi } from 'vitest'
-import {
-  restoreThrown,
-  storeThrown,
-} from '../../../../packages/client/src/queue/steps/legacy/step-errors.ts'
-import { runOf } from '../../../../packages/client/src/queue/working/job-run.ts'
+import { expect, test } from 'vitest'
 import { limiter } from '../../steps/limiter.ts'
 import { checkLimiter, checkSignals, limiterCases } from '../../steps/surroundings.ts'
 import { eventsOf, inWorld, onStore } from '../world.ts'
@@ -59,18 +54,6 @@ test(
   }),
 )
 
-test('a stored error and its cause are instances of classes that no step has thrown here', () => {
-  const text = storeThrown(new Declined('no', { cause: new PaymentError() }), new Map())
-  const error = restoreThrown(text, new Map()).thrown as Error
-  const classesOf = (value: unknown) =>
-    [PaymentError, Declined, TypeError].filter(each => value instanceof each)
-  expect(classesOf(error)).toEqual([PaymentError, Declined])
-  expect(classesOf(error.cause)).toEqual([PaymentError])
-  expect([new Error(), null, 1].flatMap(classesOf)).toEqual([])
-  const of040 = text.replaceAll(/,"classes":\[.*?\]/g, '')
-  expect(classesOf(restoreThrown(of040, new Map()).thrown)).toContain(Declined)
-})
-
 test(
   'a parent gets the code and the class of the error of its child',
   onStore(async kafka => {
@@ -78,11 +61,13 @@ test(
       await kafka.queue('orders'),
       await kafka.queue('cards', { attempts: 2 }),
     ]
-    cards.worker(() => Promise.reject(new Declined('no')))
-    queue.worker((_, { step }) =>
-      step
-        .invoke('a', cards)
-        .catch(({ code, cause }) => [code, cause.code, cause instanceof Declined]),
+    cards.worker(() => Promise.reject(new Declined('no')), { errors: { Declined } })
+    queue.worker(
+      (_, { step }) =>
+        step
+          .invoke('a', cards)
+          .catch(({ code, cause }) => [code, cause.code, cause instanceof Declined]),
+      { errors: { Declined } },
     )
     const job = await queue.add('a', 1)
     expect(await job.waitUntilFinished()).toEqual(['ERR_JOB_FAILED', 'DECLINED', true])
@@ -217,7 +202,8 @@ test(
     const start = () =>
       queue.worker(
         async (_, { step }) => {
-          for (const name of 'abc') await lock(() => step.run(name, () => world.clock.sleep(1_000)))
+          for (const name of 'abc')
+            await step.withLimit(lock, () => step.run(name, () => world.clock.sleep(1_000)))
         },
         { stopBetweenSteps: true },
       )
@@ -315,7 +301,7 @@ test.each(['plain', 'middleware'])(
 )
 
 test(
-  'a run that gives up its slot stores nothing, and its job sleeps without further replays',
+  'a run that gives up its slot runs no catch block, and its job sleeps without further replays',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('orders', { attempts: 1 })
     const lock = pLimit(1)
@@ -324,7 +310,7 @@ test(
     queue.worker(async (job, { step }) => {
       runs += 1
       try {
-        await lock(() => step.sleep('nap', 700_000))
+        await step.withLimit(lock, () => step.sleep('nap', 700_000))
       } catch {
         void job.log('caught').catch(() => {})
         void job.updateProgress(1).catch(() => {})
@@ -351,7 +337,7 @@ test(
     const lock = pLimit(1)
     const worker = orders.worker(
       (_, { step }) =>
-        lock(async () => {
+        step.withLimit(lock, async () => {
           for (const name of 'ab') await step.run(name, () => world.clock.sleep(1_000))
         }),
       { stopBetweenSteps: true },
@@ -359,7 +345,7 @@ test(
     await orders.add('order', 1)
     await world.clock.sleep(500)
     await worker.close()
-    mails.worker((_, { step }) => lock(() => step.run('send', () => 'sent')))
+    mails.worker((_, { step }) => step.withLimit(lock, () => step.run('send', () => 'sent')))
     expect(await (await mails.add('mail', 1)).waitUntilFinished({ timeoutMs: 8_000 })).toBe('sent')
   }),
 )
@@ -391,65 +377,4 @@ test.for([
       await worker.close()
       expect(calls).toEqual(all)
     })(),
-)
-
-test('a stored error is told from its namesakes, or a warning says that it cannot be', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  onTestFinished(() => void vi.unstubAllEnvs())
-  const own = class TimeoutError extends Error {}
-  const derived = class TimeoutError extends PaymentError {}
-  const changed = class TimeoutError extends Error {
-    readonly code = 'LATE'
-  }
-  const known = new Map()
-  const text = storeThrown(new own(), known)
-  storeThrown(new changed(), known)
-  const matches = (classes = new Map()) => {
-    const { thrown } = restoreThrown(text, classes)
-    return [changed, derived, own].map(each => thrown instanceof each)
-  }
-  expect(matches(known)).toEqual([false, false, true])
-  expect(warn).not.toHaveBeenCalled()
-  expect(matches()).toEqual([true, false, true])
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('other code'), {
-    code: 'KLAMM_ERROR_CLASS',
-  })
-  expect(restoreThrown(text, new Map()).thrown instanceof derived).toBe(false)
-  vi.stubEnv('KLAMM_STRICT_ERROR_CLASSES', 'true')
-  expect(matches()).toEqual([false, false, true])
-})
-
-const timeoutClass = () => class TimeoutError extends Error {}
-const [OwnTimeout, IdenticalTimeout] = [timeoutClass(), timeoutClass()]
-const OtherTimeout = class TimeoutError extends Error {
-  readonly code = 'OTHER'
-}
-const EditedTimeout = class TimeoutError extends Error {
-  readonly code = 'EDITED'
-}
-
-test.for([
-  ['its class', new OwnTimeout(), OtherTimeout, OwnTimeout],
-  ['its class, which a deploy edits', new OwnTimeout(), OtherTimeout, EditedTimeout],
-  ['its class, with identical code', new OwnTimeout(), IdenticalTimeout, OwnTimeout],
-  ['an ancestor', new (class Late extends OwnTimeout {})(), OtherTimeout, OwnTimeout],
-  ['its cause', new Error('a', { cause: new OwnTimeout() }), OtherTimeout, OwnTimeout],
-] as const)('after a restart, an error matches no namesake of %s', ([, thrown, Other, Deployed]) =>
-  onStore(async kafka => {
-    using _warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-    const queue = await kafka.queue('orders', { attempts: 2 })
-    const answers: string[] = []
-    queue.worker(async (job, context) => {
-      // A new process knows no classes.
-      runOf(context).errorClasses = new Map()
-      const { step } = context
-      const Own = answers.length === 0 ? OwnTimeout : Deployed
-      const error = await step.run('pay', () => Promise.reject(thrown)).catch(e => e.cause ?? e)
-      answers.push(`${error instanceof Other} ${error instanceof Own}`)
-      await step.run('ship', () => job.attemptsMade > 0 || JSON.parse('{'))
-      await step.sleep('wait', 5_000)
-    })
-    await (await queue.add('a', 1)).waitUntilFinished()
-    expect(answers).toEqual(['false true', 'false true', 'false true'])
-  })(),
 )

@@ -1,124 +1,111 @@
-// What a run leaves behind when it ends, and what a slow or changed replay does, in both modes.
+// What a run leaves behind when it ends, and what a slow or changed replay does.
 
 import { collectGarbage } from '@klamm/base/collect-garbage'
 import type { JobHandler } from '@klamm/client'
 import { defineQueue } from '@klamm/client/queue'
 import pLimit from 'p-limit'
-import { describe, expect, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { limiter } from '../../steps/limiter.ts'
 import { onStore } from '../world.ts'
 
-describe.for([undefined, 'exact'] as const)('with replay: %s', replay => {
-  test(
-    'a step that has succeeded does not reject when it is undone',
-    onStore(async (kafka, { clock }) => {
-      const queue = await kafka.queue('q')
-      const seen: string[] = []
-      queue.worker(
-        async (_, { step }) => {
-          step.onRunEnd(() => seen.push('end'))
-          const caught = () => seen.push('catch')
-          void step.run('beside', () => 1).catch(caught)
-          void clock.sleep(20).then(() => step.run('late', () => 1).catch(caught))
-          await step
-            .run('reserve', () => clock.sleep(50), { undo: () => seen.push('undo') })
-            .catch(caught)
-          await step.waitForEvent('go')
-        },
-        { replay },
-      )
-      const { id } = await queue.add('a', 1)
-      await clock.sleep(1_000)
-      await queue.cancel(id)
-      await clock.sleep(100_000)
-      expect(seen).toEqual(['end', 'undo', 'end'])
-    }),
-  )
-})
-
-describe.for([undefined, 'exact'] as const)('with replay: %s', replay => {
-  test(
-    'a race keeps its winner while its limiter is busy',
-    onStore(async (kafka, { clock }) => {
-      const queue = await kafka.queue('q')
-      const [limit, seen] = [limiter(1), [] as string[]]
-      queue.worker(
-        async (_, { step }) => {
-          const render = step.withLimit(limit, () => step.run('render', () => 'deliver'))
-          const name = (await Promise.race([render, step.sleep('late', 2_000)])) ?? 'refund'
-          await step.run(name, () => seen.push(name))
-          await step.waitForEvent('go', { timeout: 5_000 })
-        },
-        { replay },
-      )
-      const job = await queue.add('a', 1)
-      await clock.sleep(1_000)
-      await limit(() => clock.sleep(200_000).then(() => seen.push('free')))
-      await job.waitUntilFinished({ timeoutMs: 5_000 })
-      expect(seen).toEqual(['deliver', 'free'])
-    }),
-  )
-
-  test(
-    'a new step before an undo holds a cancelled job until a rollback',
-    onStore(async (kafka, { clock }) => {
-      const queue = await kafka.queue('q')
-      const seen: string[] = []
-      const deploy = (checks: boolean) =>
-        queue.worker(
-          async (_, { step }) => {
-            if (checks) await step.run('check', () => seen.push('check'))
-            await step.run('charge', () => 1, { undo: () => seen.push('refund') })
-            await step.waitForEvent('go')
-          },
-          { replay, timeout: 500 },
-        )
-      const [first, job] = [deploy(false), await queue.add('a', 1)]
-      await clock.sleep(1_000)
-      await first.close()
-      deploy(true)
-      await queue.cancel(job.id)
-      await clock.sleep(2_000)
-      expect((await queue.getJob(job.id))?.held).toEqual(
-        replay === 'exact'
-          ? { step: 'charge', reason: 'missing', newStep: 'check' }
-          : { step: 'check', reason: 'added' },
-      )
-      deploy(false)
-      await expect(job.waitUntilFinished({ timeoutMs: 20_000 })).rejects.toThrow('cancelled')
-      expect(seen).toEqual(['refund'])
-    }),
-  )
-
-  test(
-    'onRunEnd calls the last function first, and reports its error',
-    onStore(async kafka => {
-      using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-      const queue = await kafka.queue('q')
-      const seen: number[] = []
-      queue.worker(
-        async (_, { step }) => {
-          expect(() => step.onRunEnd(1 as never)).toThrow('needs a function')
-          step.onRunEnd(() => step.onRunEnd(() => seen.push(1)))
-          step.onRunEnd(() => Promise.reject(new Error(`${seen.push(2)}`)))
-          await step.sleep('nap', 1_000)
-        },
-        { replay },
-      )
-      await (await queue.add('a', 1)).waitUntilFinished()
-      expect(seen).toEqual([2, 1, 2, 1])
-      expect(warn.mock.lastCall?.[1]).toMatchObject({ code: 'KLAMM_RUN_END' })
-    }),
-  )
-})
+test(
+  'a step that has succeeded does not reject when it is undone',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    const seen: string[] = []
+    queue.worker(async (_, { step }) => {
+      step.onRunEnd(() => seen.push('end'))
+      const caught = () => seen.push('catch')
+      void step.run('beside', () => 1).catch(caught)
+      void clock.sleep(20).then(() => step.run('late', () => 1).catch(caught))
+      await step
+        .run('reserve', () => clock.sleep(50), { undo: () => seen.push('undo') })
+        .catch(caught)
+      await step.waitForEvent('go')
+    })
+    const { id } = await queue.add('a', 1)
+    await clock.sleep(1_000)
+    await queue.cancel(id)
+    await clock.sleep(100_000)
+    expect(seen).toEqual(['end', 'undo', 'end'])
+  }),
+)
 
 test(
-  'the lock around an undone step is freed for a job that is stuck',
+  'a race keeps its winner while its limiter is busy',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    const [limit, seen] = [limiter(1), [] as string[]]
+    queue.worker(async (_, { step }) => {
+      const render = step.withLimit(limit, () => step.run('render', () => 'deliver'))
+      const name = (await Promise.race([render, step.sleep('late', 2_000)])) ?? 'refund'
+      await step.run(name, () => seen.push(name))
+      await step.waitForEvent('go', { timeout: 5_000 })
+    })
+    const job = await queue.add('a', 1)
+    await clock.sleep(1_000)
+    await limit(() => clock.sleep(200_000).then(() => seen.push('free')))
+    await job.waitUntilFinished({ timeoutMs: 5_000 })
+    expect(seen).toEqual(['deliver', 'free'])
+  }),
+)
+
+test(
+  'a new step before an undo holds a cancelled job until a rollback',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    const seen: string[] = []
+    const deploy = (checks: boolean) =>
+      queue.worker(
+        async (_, { step }) => {
+          if (checks) await step.run('check', () => seen.push('check'))
+          await step.run('charge', () => 1, { undo: () => seen.push('refund') })
+          await step.waitForEvent('go')
+        },
+        { timeout: 500 },
+      )
+    const [first, job] = [deploy(false), await queue.add('a', 1)]
+    await clock.sleep(1_000)
+    await first.close()
+    deploy(true)
+    await queue.cancel(job.id)
+    await clock.sleep(2_000)
+    expect((await queue.getJob(job.id))?.held).toEqual({
+      step: 'charge',
+      reason: 'missing',
+      newStep: 'check',
+    })
+    deploy(false)
+    await expect(job.waitUntilFinished({ timeoutMs: 20_000 })).rejects.toThrow('cancelled')
+    expect(seen).toEqual(['refund'])
+  }),
+)
+
+test(
+  'onRunEnd calls the last function first, and reports its error',
+  onStore(async kafka => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    const queue = await kafka.queue('q')
+    const seen: number[] = []
+    queue.worker(async (_, { step }) => {
+      expect(() => step.onRunEnd(1 as never)).toThrow('needs a function')
+      step.onRunEnd(() => step.onRunEnd(() => seen.push(1)))
+      step.onRunEnd(() => Promise.reject(new Error(`${seen.push(2)}`)))
+      await step.sleep('nap', 1_000)
+    })
+    await (await queue.add('a', 1)).waitUntilFinished()
+    expect(seen).toEqual([2, 1, 2, 1])
+    expect(warn.mock.lastCall?.[1]).toMatchObject({ code: 'KLAMM_RUN_END' })
+  }),
+)
+
+test(
+  'the lock around an undone step is freed for the next job',
   onStore(async kafka => {
     const queue = await kafka.queue('q', { attempts: 1 })
     const lock = limiter(1)
     queue.worker(async (_, { step }) => {
-      await lock(() => step.run('reserve', () => 1, { undo() {} }))
+      await step.withLimit(lock, () => step.run('reserve', () => 1, { undo() {} }))
       throw new Error('declined')
     })
     for (const data of [1, 2, 3]) {
@@ -129,14 +116,14 @@ test(
 )
 
 test(
-  'the dropped runs of ended jobs are freed, except the latest',
+  'the dropped runs of ended jobs are freed',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q')
     const variables: WeakRef<object>[] = []
     queue.worker(async (_, { step }) => {
       const variable = {}
       variables.push(new WeakRef(variable))
-      await pLimit(1)(async () => await step.sleep('nap', 1_000))
+      await step.withLimit(pLimit(1), async () => await step.sleep('nap', 1_000))
       return variable
     })
     await queue.addBulk(Array.from({ length: 100 }, (_, data) => ({ name: 'a', data })))
@@ -146,8 +133,6 @@ test(
     expect(variables.filter(each => each.deref()).length).toBeLessThan(25)
   }),
 )
-
-const exact = { replay: 'exact' } as const
 
 test(
   'a renamed step holds its job, and starts when the old one is removed',
@@ -160,10 +145,10 @@ test(
         await step.sleep('first', 10)
         await Promise.all([step.run(name, () => seen.push(name)), step.sleep('nap', 2_000)])
       }
-    const [first, job] = [queue.worker(handler('old'), exact), await queue.add('a', 1)]
+    const [first, job] = [queue.worker(handler('old')), await queue.add('a', 1)]
     await clock.sleep(1_000)
     await first.close()
-    queue.worker(handler('new'), { ...exact, timeout: 300 })
+    queue.worker(handler('new'), { timeout: 300 })
     await clock.sleep(60_000)
     expect((await queue.getJob(job.id))?.held).toEqual({
       step: 'old',
@@ -171,14 +156,14 @@ test(
       newStep: 'new',
     })
     expect(seen).toEqual(['old'])
-    queue.worker(handler('new'), { ...exact, removedSteps: ['old'] })
+    queue.worker(handler('new'), { removedSteps: ['old'] })
     await job.waitUntilFinished({ timeoutMs: 20_000 })
     expect(seen).toEqual(['old', 'new'])
   }),
 )
 
 test(
-  'an exact replay that is only slow continues by itself',
+  'a replay that is only slow continues by itself',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', { attempts: 1 })
     let runs = 0
@@ -187,7 +172,7 @@ test(
       const winner = await Promise.race([render, step.run('late', () => clock.sleep(500))])
       await step.sleep('nap', 2_000)
       return winner
-    }, exact)
+    })
     expect(await (await queue.add('a', 1)).waitUntilFinished({ timeoutMs: 250_000 })).toBe('won')
   }),
 )
@@ -210,21 +195,21 @@ test(
       }
       const names = runs++ === 0 ? ['a', 'b'] : ['b', 'a']
       await Promise.all(names.map(name => step.withLimit(lock, () => section(name))))
-    }, exact)
+    })
     await (await queue.add('a', 1)).waitUntilFinished({ timeoutMs: 10_000 })
     expect(most).toBe(1)
   }),
 )
 
 test(
-  'an exact run that times out settles nothing',
+  'a run that times out settles nothing',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', { attempts: 1 })
     const settled = vi.fn()
     queue.worker(
       (_, { step }) =>
         step.run('a', ({ signal }) => clock.sleep(9_000, signal), {}).finally(settled),
-      { ...exact, timeout: 100 },
+      { timeout: 100 },
     )
     const job = await queue.add('a', 1)
     await expect(job.waitUntilFinished({ timeoutMs: 900 })).rejects.toThrow('timeout of 100')
@@ -233,7 +218,7 @@ test(
 )
 
 test(
-  'exact output is written once beside steps, and refused from a callback',
+  'output is written once beside steps, and refused from a callback',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q')
     let runs = 0
@@ -245,7 +230,7 @@ test(
       await Promise.all([nap(1_000), nap(2_000)])
       clock.setTimer(10, () => void job.write('token'))
       await step.run('answer', () => clock.sleep(100))
-    }, exact)
+    })
     const job = await queue.add('a', 1)
     await expect(job.waitUntilFinished()).rejects.toThrow('move it into step.run')
     const values: unknown[] = []
@@ -258,21 +243,21 @@ test(
 )
 
 test(
-  'an exact replay gets past an invalid call that its handler has caught',
+  'a replay gets past an invalid call that its handler has caught',
   onStore(async kafka => {
     const queue = await kafka.queue('q')
     queue.worker(async (_, { step }) => {
       const code = await step.run('a', () => 1, { attempts: -1 }).catch(error => error.code)
       await step.sleep('nap', 1_000)
       return code
-    }, exact)
+    })
     const job = await queue.add('a', 1)
     expect(await job.waitUntilFinished({ timeoutMs: 5_000 })).toBe('ERR_INVALID_ARGUMENT')
   }),
 )
 
 test(
-  'a held job that is cancelled is undone, and a removed undo fails',
+  'a held job that is cancelled is undone, and held again at a removed undo',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', { backoff: false })
     const undo = vi.fn()
@@ -283,7 +268,7 @@ test(
           await step.run('charge', () => 2, { undo })
           if (isOld) await step.sleep('nap', 2_000)
         },
-        { ...exact, removedSteps: isOld ? [] : ['reserve'] },
+        { removedSteps: isOld ? [] : ['reserve'] },
       )
     const [first, job] = [deploy(true), await queue.add('a', 1)]
     await clock.sleep(1_000)
@@ -292,9 +277,8 @@ test(
     await clock.sleep(5_000)
     expect((await queue.getJob(job.id))?.held).toEqual({ step: 'nap', reason: 'missing' })
     await queue.cancel(job.id)
-    await expect(job.waitUntilFinished({ timeoutMs: 60_000 })).rejects.toThrow(
-      'step reserve with an undo',
-    )
+    await clock.sleep(60_000)
+    expect((await queue.getJob(job.id))?.held?.error).toContain('step reserve with an undo')
     expect(undo.mock.calls.map(([result]) => result)).toEqual([2])
   }),
 )
@@ -321,7 +305,7 @@ test(
         clock.sleep(500).then(() => context?.attempt),
       )
       return await step.sleep('nap', 1_000).then(() => attempt)
-    }, exact)
+    })
     expect(await (await queue.add('a', 1)).waitUntilFinished({ timeoutMs: 9_000 })).toBe(1)
   }),
 )
@@ -341,17 +325,18 @@ test(
         })
       await step.run('charge', () => 2, { undo })
       await step.waitForEvent('go')
-    }, exact)
+    })
     const job = await queue.add('a', 1)
-    await clock.sleep(1_000)
+    await clock.sleep(5_000)
     await queue.cancel(job.id)
-    await expect(job.waitUntilFinished({ timeoutMs: 60_000 })).rejects.toThrow('step note with an')
+    await clock.sleep(60_000)
+    expect((await queue.getJob(job.id))?.held?.error).toContain('step note with an')
     expect(undo.mock.calls.map(([result]) => result)).toEqual([2])
   }),
 )
 
 test(
-  'a function that ignores its abort keeps the resources of its exact run',
+  'a function that ignores its abort keeps the resources of its run',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', { attempts: 1 })
     const [lock, seen] = [limiter(1), [] as string[]]
@@ -361,7 +346,7 @@ test(
         step.onRunEnd(() => seen.push('cleanup'))
         return step.withLimit(lock, () => step.run('a', work))
       },
-      { ...exact, timeout: 100 },
+      { timeout: 100 },
     )
     await expect((await queue.add('a', 1)).waitUntilFinished()).rejects.toThrow('timeout')
     expect(await lock(async () => [...seen])).toEqual(['work', 'cleanup'])
@@ -369,49 +354,15 @@ test(
 )
 
 test(
-  'a handler that no longer reads step holds a job with exact steps',
+  'a handler that no longer reads step holds a job with steps',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q')
     let runs = 0
-    queue.worker((_, context) => runs++ === 0 && context.step.sleep('nap', 1_000), exact)
+    queue.worker((_, context) => runs++ === 0 && context.step.sleep('nap', 1_000))
     const { id } = await queue.add('a', 1)
     await clock.sleep(5_000)
     expect((await queue.getJob(id))?.held).toEqual({ step: 'nap', reason: 'missing' })
   }),
-)
-
-test.for(['deploy', 'cancel'])('added steps precede stored ones after a %s', how =>
-  onStore(async (client, { clock }) => {
-    const seen: string[] = []
-    const deploy = async (isNew: boolean, addedSteps: RegExp[]) => {
-      const orders = defineQueue('orders', { client, ...exact, jobs: { order: { addedSteps } } })
-      await orders.worker(async (_, { step }) => {
-        const first = async () => {
-          if (isNew) await step.run('new', () => step.run('inner', () => seen.push('new')))
-          if (isNew) await step.sleep('new-nap', 5_000)
-          return await step.run('a', () => 'a')
-        }
-        const winner = await Promise.race([first(), step.sleep('late', 500)])
-        const rivals = isNew ? [step.run('new-rival', () => 'rival')] : []
-        const second = await Promise.race([...rivals, step.run('b', () => 'b')])
-        await step.run('charge', () => 1, { undo: () => seen.push('refund') })
-        await step.sleep('nap', 2_000)
-        await step.sleep('last', 2_000)
-        seen.push(`${winner}${second}`)
-      })
-      return orders
-    }
-    const { id } = await (await deploy(false, [])).add('order')
-    await clock.sleep(1_000)
-    const orders = await deploy(true, [])
-    await clock.sleep(9_000)
-    const queue = await client.queue('orders')
-    expect((await queue.getSummary()).held?.steps).toMatchObject([{ step: 'a', newStep: 'new' }])
-    if (how === 'cancel') await orders.cancel(id)
-    await deploy(true, [/^new/])
-    await clock.sleep(30_000)
-    expect(seen).toEqual(how === 'cancel' ? ['refund'] : ['new', 'ab'])
-  })(),
 )
 
 test.for([0, 5_000])('a renamed wait gets a signal that is sent after %i ms, once', ms =>
@@ -424,7 +375,7 @@ test.for([0, 5_000])('a renamed wait gets a signal that is sent after %i ms, onc
           const [value] = await Promise.all([wait(name), step.sleep('nap', 3_000)])
           return `${value} ${await wait('next')}`
         },
-        { ...exact, removedSteps },
+        { removedSteps },
       )
     const [first, job] = [deploy('a', []), await queue.add('a', 1)]
     await clock.sleep(1_000)
@@ -444,7 +395,7 @@ test.for([0, 500])('an ignored refusal and a write beside a step fail after %i m
       const running = step.run('x', () => clock.sleep(ms))
       if (job.name === 'write') await clock.sleep(250).then(() => job.write(1))
       await running
-    }, exact)
+    })
     await expect((await queue.add('invoke', 1)).waitUntilFinished()).rejects.toThrow('attempts')
     await expect((await queue.add('write', 1)).waitUntilFinished()).rejects.toThrow('job.write')
   })(),
@@ -460,7 +411,7 @@ test(
       step.onRunEnd(() => running--)
       const watch = new Promise((_, reject) => step.onRunEnd(() => reject(new Error('aborted'))))
       return Promise.race([step.waitForEvent('go'), watch])
-    }, exact)
+    })
     const job = await queue.add('a', 1)
     await clock.sleep(300_000)
     expect(running).toBe(0)
@@ -479,36 +430,9 @@ test(
       const loser = step.run('charge', charge, { undo: () => seen.push('refund') })
       await Promise.race([loser, step.sleep('late', 500)])
       void queue.cancel(id)
-    }, exact)
+    })
     await queue.add('a', 1)
     await clock.sleep(10_000)
     expect(seen).toEqual(['charge', 'refund'])
   }),
-)
-
-test.for(['awaits a stored step', 'wins a race'])('an added step %s in each replay', how =>
-  onStore(async (kafka, { clock }) => {
-    const queue = await kafka.queue('q')
-    const seen: unknown[] = []
-    let isNew = false
-    queue.worker(
-      async (_, { step }) => {
-        const slow = step.run('a', () => clock.sleep(100).then(() => 'x'))
-        await step.run('b', () => 1)
-        if (isNew && how === 'wins a race') {
-          const rival = () => clock.sleep(50).then(() => 'y')
-          seen.push(await Promise.race([step.run('new-x', () => 'x'), step.run('new-y', rival)]))
-        } else if (isNew) seen.push(await step.run('new', async () => await slow))
-        await slow
-        await step.sleep('nap', 2_000)
-        await step.sleep('last', 2_000)
-      },
-      { ...exact, addedSteps: [/^new/] },
-    )
-    await queue.add('a', 1)
-    await clock.sleep(1_000)
-    isNew = true
-    await clock.sleep(10_000)
-    expect(seen).toEqual(['x', 'x'])
-  })(),
 )

@@ -69,10 +69,7 @@ test(
       await worker.close()
       if (signal) await plain.signal(id, signal, signal)
     }
-    await expect(plain.waitUntilFinished(id)).rejects.toThrow(
-      'open the queue with the option steps',
-    )
-    await queue.retry(id)
+    expect((await plain.getJob(id))?.held?.error).toContain('open the queue with the option steps')
     queue.worker(handler)
     expect(await queue.waitUntilFinished(id)).toEqual(['a', 'b', 'c', 'd'])
   }),

@@ -268,18 +268,21 @@ test(
     class Declined extends Error {}
     const queue = await kafka.queue('orders', { attempts: 2, backoff: false })
     const effects: string[] = []
-    queue.worker(async (_, { step }) => {
-      const run = (name: string, failures: number) =>
-        step.run(name, () => {
-          effects.push(name)
-          if (effects.filter(each => each === name).length <= failures) throw new Declined(name)
-        })
-      await run('card', 1).catch(error =>
-        error instanceof Declined ? run('invoice', 0) : undefined,
-      )
-      await step.sleep('rest', 1_000)
-      await run('ship', 2)
-    })
+    queue.worker(
+      async (_, { step }) => {
+        const run = (name: string, failures: number) =>
+          step.run(name, () => {
+            effects.push(name)
+            if (effects.filter(each => each === name).length <= failures) throw new Declined(name)
+          })
+        await run('card', 1).catch(error =>
+          error instanceof Declined ? run('invoice', 0) : undefined,
+        )
+        await step.sleep('rest', 1_000)
+        await run('ship', 2)
+      },
+      { errors: { Declined } },
+    )
     const job = await queue.add('a', 1)
     await expect(job.waitUntilFinished()).rejects.toThrow('ship')
     await queue.retry(job.id)
@@ -289,7 +292,7 @@ test(
 )
 
 test(
-  'an error that cannot be restored fails the job for good before it takes another path',
+  'a replay takes the same path after an error with an object',
   onStore(async kafka => {
     const queue = await kafka.queue('orders')
     const effects: string[] = []
@@ -301,8 +304,7 @@ test(
       await step.sleep('rest', 1_000)
     })
     const job = await queue.add('a', 1)
-    await expect(job.waitUntilFinished()).rejects.toThrow('did not begin the step invoice')
-    expect(await queue.getJob(job.id)).toMatchObject({ attemptsMade: 1 })
+    await job.waitUntilFinished()
     expect(effects).toEqual(['invoice'])
   }),
 )
@@ -463,18 +465,21 @@ test.each(['its group', 'the queue'])(
 )
 
 test(
-  'steps can be removed, added and reordered under a job, also with a short timeout',
+  'steps can be removed and added under a job, also with a short timeout',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('orders', { attempts: 1 })
     const effects: string[] = []
     let names = ['a', 'b', 'c']
-    queue.worker(async (_, { step }) => {
-      for (const name of names) await step.run(name, () => effects.push(name))
-      await step.waitForEvent('go')
-    })
+    queue.worker(
+      async (_, { step }) => {
+        for (const name of names) await step.run(name, () => effects.push(name))
+        if (names.includes('a')) await step.waitForEvent('go')
+      },
+      { removedSteps: ['a', 'go'] },
+    )
     const job = await queue.add('a', 1, { timeout: 500 })
     await world.until(async () => (await queue.getSummary()).counts.suspended === 1)
-    names = ['c', 'new', 'b']
+    names = ['b', 'c', 'new']
     await queue.signal(job.id, 'go')
     await job.waitUntilFinished({ timeoutMs: 2_000 })
     expect(effects).toEqual(['a', 'b', 'c', 'new'])
@@ -535,25 +540,6 @@ test.each([
     await queue.signal(job.id, 'paid')
     await job.waitUntilFinished()
     expect(effects).toEqual(['void'])
-  })(),
-)
-
-test.each([
-  ['removed', ['a', 'c']],
-  ['renamed', ['a', 'new', 'c']],
-])('a step that was %s delays a replay only briefly', (_what, changed) =>
-  onStore(async (kafka, world) => {
-    const queue = await kafka.queue('orders', { attempts: 1 })
-    let names = ['a', 'b', 'c']
-    queue.worker(async (_, { step }) => {
-      for (const name of names) await step.run(name, () => name)
-      await step.waitForEvent('go')
-    })
-    const job = await queue.add('a', 1)
-    await world.until(async () => (await queue.getSummary()).counts.suspended === 1)
-    names = changed
-    await queue.signal(job.id, 'go')
-    expect(await job.waitUntilFinished({ timeoutMs: 2_000 })).toBeUndefined()
   })(),
 )
 
@@ -628,17 +614,20 @@ test.each([
     const queue = await kafka.queue('orders', { attempts: 1 })
     const effects: string[] = []
     let loadMs = 20
-    queue.worker(async (_, { step }) => {
-      if (!removes || loadMs === 20) await step.run('old', () => 1)
-      await step.run('first', () => 1)
-      const [paid, late] = [step.waitForEvent('paid'), step.sleep('late', 10)]
-      await world.clock.sleep(loadMs)
-      const next = (await Promise.race([paid, late])) ? 'ship' : 'void'
-      await step.run('notify', () => 1)
-      await step.run(next, () => effects.push(next))
-      loadMs = slowMs
-      await step.sleep('archive', 5_000)
-    })
+    queue.worker(
+      async (_, { step }) => {
+        if (!removes || loadMs === 20) await step.run('old', () => 1)
+        await step.run('first', () => 1)
+        const [paid, late] = [step.waitForEvent('paid'), step.sleep('late', 10)]
+        await world.clock.sleep(loadMs)
+        const next = (await Promise.race([paid, late])) ? 'ship' : 'void'
+        await step.run('notify', () => 1)
+        await step.run(next, () => effects.push(next))
+        loadMs = slowMs
+        await step.sleep('archive', 5_000)
+      },
+      { removedSteps: removes ? ['old'] : [] },
+    )
     const job = await queue.add('a', 1, { timeout })
     await world.clock.sleep(3_000)
     await queue.signal(job.id, 'paid')
@@ -653,16 +642,20 @@ test(
     const queue = await kafka.queue('orders', { attempts: 1 })
     const effects: string[] = []
     let names = ['a', 'b', 'c', 'd', 'e']
-    queue.worker(async (_, { step }) => {
-      for (const name of names) {
-        await step.run(name, () => effects.push(name))
-        await world.clock.sleep(200)
-      }
-      await step.waitForEvent('go')
-    })
+    queue.worker(
+      async (_, { step }) => {
+        for (const name of names) {
+          await step.run(name, () => effects.push(name))
+          await world.clock.sleep(200)
+        }
+        await step.waitForEvent('go')
+        if (!names.includes('b')) await step.run('new', () => effects.push('new'))
+      },
+      { removedSteps: ['b', 'd'] },
+    )
     const job = await queue.add('a', 1)
     await world.until(async () => (await queue.getSummary()).counts.suspended === 1)
-    names = ['a', 'c', 'e', 'new']
+    names = ['a', 'c', 'e']
     await queue.signal(job.id, 'go')
     await job.waitUntilFinished({ timeoutMs: 10_000 })
     expect(effects).toEqual(['a', 'b', 'c', 'd', 'e', 'new'])
@@ -712,29 +705,28 @@ test(
 )
 
 test.each([
-  ['beside another', 0, ['old', 'kept'], [1_500, 300]],
-  ['beside another, after an await', 50, ['kept', 'old'], [1_500, 300]],
-  ['after an await, and may have won a race', 50, ['old', 'kept'], [61_000, 1_500]],
-])('a removed step that ran %s delays later jobs less', (_what, awaitMs, before, limitsMs) =>
+  ['beside another', 0, ['old', 'kept']],
+  ['beside another, after an await', 50, ['kept', 'old']],
+  ['after an await, and may have won a race', 50, ['old', 'kept']],
+])('a removed step that ran %s does not delay a replay', (_what, awaitMs, before) =>
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('orders', { attempts: 1 })
-    const workerWith = (names: readonly string[]) =>
-      queue.worker(async (_, { step }) => {
-        await world.clock.sleep(awaitMs)
-        await Promise.all(names.map(name => step.run(name, () => name)))
-        await step.waitForEvent('go')
-      })
-    const old = workerWith(before)
-    const added = [await queue.add('a', 1), await queue.add('a', 2)]
-    await world.until(async () => (await queue.getSummary()).counts.suspended === 2)
+    const workerWith = (names: readonly string[], removedSteps: string[]) =>
+      queue.worker(
+        async (_, { step }) => {
+          await world.clock.sleep(awaitMs)
+          await Promise.all(names.map(name => step.run(name, () => name)))
+          await step.waitForEvent('go')
+        },
+        { removedSteps },
+      )
+    const [old, job] = [workerWith(before, []), await queue.add('a', 1)]
     // Until then, the store would replay the jobs of a worker that leaves.
     await world.clock.sleep(200_000)
     await old.close()
-    workerWith(['kept'])
-    for (const [i, job] of added.entries()) {
-      await queue.signal(job.id, 'go')
-      await job.waitUntilFinished({ timeoutMs: limitsMs[i] })
-    }
+    workerWith(['kept'], ['old'])
+    await queue.signal(job.id, 'go')
+    await job.waitUntilFinished({ timeoutMs: 300 })
   })(),
 )
 
@@ -759,7 +751,7 @@ test(
 )
 
 test(
-  'a step that only some jobs have lost keeps its win in the slow replay of another',
+  'a job that has lost a step is held, while the step keeps its win in the slow replay of another',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('orders', { attempts: 1 })
     let loadMs = 20
@@ -771,12 +763,11 @@ test(
       await step.waitForEvent('go')
       return winner
     })
-    const added = [await queue.add('a', true), await queue.add('a', false)]
+    const [lost, slow] = [await queue.add('a', true), await queue.add('a', false)]
     await world.clock.sleep(3_000)
     loadMs = 5_000
-    for (const [i, job] of added.entries()) {
-      await queue.signal(job.id, 'go')
-      expect(await job.waitUntilFinished({ timeoutMs: 70_000 })).toBe(['late', 'quote'][i])
-    }
+    for (const job of [lost, slow]) await queue.signal(job.id, 'go')
+    expect(await slow.waitUntilFinished({ timeoutMs: 70_000 })).toBe('quote')
+    expect((await queue.getJob(lost.id))?.held).toEqual({ step: 'quote', reason: 'missing' })
   }),
 )

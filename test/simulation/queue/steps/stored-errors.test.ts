@@ -2,9 +2,9 @@
 
 import { expect, test, vi } from 'vitest'
 import {
-  restoreThrown,
-  storeThrown,
-} from '../../../../packages/client/src/queue/steps/legacy/step-errors.ts'
+  restoreError,
+  storeError,
+} from '../../../../packages/client/src/queue/steps/stored-errors.ts'
 import { onStore } from '../world.ts'
 
 function filler(count: number, value: unknown): object {
@@ -34,22 +34,19 @@ test('a replay gets late and null properties, also those of a cause', async () =
   expect(warn).not.toHaveBeenCalled()
 })
 
-test('a replay warns once of the properties that it lacks, and has no credentials', async () => {
+test('a worker warns once of the properties that a copy lacks, which has no credentials', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   const cause = Object.assign(new Error(), { config: { headers: { authorization: 'hunter2' } } })
   const thrown = Object.assign(new Error('no', { cause }), filler(12, 1), { dsn: 'hunter2' })
-  expect(storeThrown(thrown, new Map())).not.toContain('hunter2')
+  expect(storeError(thrown)).not.toContain('hunter2')
   await caught(thrown)
   await caught(thrown)
   expect(warn.mock.calls).toEqual([
-    [expect.stringMatching(/insert.*dsn, cause\.config/), { code: 'KLAMM_ERROR_PROPERTY' }],
+    [expect.stringMatching(/insert.*cause\.config, dsn/), { code: 'KLAMM_ERROR_PROPERTY' }],
   ])
 })
 
 test('an error with too much text keeps its first properties', () => {
   const thrown = Object.assign(new Error(), { status: 402 }, filler(99, 'x'.repeat(9_000)))
-  expect(restoreThrown(storeThrown(thrown, new Map()), new Map())).toMatchObject({
-    thrown: { status: 402 },
-    isExact: false,
-  })
+  expect(restoreError(storeError(thrown))).toMatchObject({ status: 402 })
 })

@@ -162,16 +162,15 @@ test(
 )
 
 test(
-  'code that lacks an undo fails it, and runs no step',
+  'code that lacks an undo holds the job, and runs no step',
   onStore(async (kafka, { clock }) => {
     const { queue, id, calls, worker } = await saga(kafka, step => step.waitForEvent('go'))
     await clock.sleep(1_000)
     await worker.close()
     await queue.cancel(id)
     queue.worker((_, { step }) => step.run('other', () => calls.push('other')))
-    await expect(queue.waitUntilFinished(id)).rejects.toThrow(
-      'did not call the step charge with an undo',
-    )
+    await clock.sleep(60_000)
+    expect((await queue.getJob(id))?.held).toMatchObject({ step: 'reserve', newStep: 'other' })
     expect(calls).toEqual(['reserve', 'charge'])
   }),
 )

@@ -3,8 +3,8 @@
 import { seededRandom } from '@klamm/base'
 import { type Part, type Program, programBesideFailure, programOf } from './programs.ts'
 
-/** `close` does not wait for running jobs. `switch` deploys a build with the other mode. */
-const interruptions = ['deploy', 'switch', 'kill', 'close', 'broker'] as const
+/** `close` does not wait for running jobs. */
+const interruptions = ['deploy', 'kill', 'close', 'broker'] as const
 export type Interruption = (typeof interruptions)[number]
 
 /** A deploy changes steps behind `step.patched`, throws in replays, or renames steps. */
@@ -25,14 +25,14 @@ export interface Scenario {
   readonly changeMs: number
   /** Whether the last deploy brings the unlisted steps back, in place of listing them. */
   readonly rollsBack: boolean
-  /** If set, the builds have `defaults: '0.7'`, and this takes the place of the changed steps. */
+  /** If set, this takes the place of the changed steps. */
   readonly edit?: Edit | undefined
 }
 
 export function scenarioOf(seed: number): Scenario {
   const random = seededRandom(seed)
   // More can be demanded of a job whose workers all close in an orderly way.
-  const kinds = seed % 2 === 0 ? interruptions : interruptions.slice(0, 2)
+  const kinds = seed % 2 === 0 ? interruptions : interruptions.slice(0, 1)
   return {
     seed,
     programs: Array.from({ length: 40 }, (_, i) => [`job-${i}`, programOf(random)]),

@@ -6,6 +6,7 @@ import { type Job, type JobContext, Kafka } from '@klamm/client'
 import { defineQueue, typed } from '@klamm/client/queue'
 import type { SimNode } from '@klamm/sim'
 import { limiter } from '../limiter.ts'
+import { inMode } from '../modes.ts'
 import { errorClasses, interpret } from './handler.ts'
 import { eventsOf, type History, type Note, type Run } from './history.ts'
 import { type Change, changeOf, partsIn } from './programs.ts'
@@ -13,11 +14,12 @@ import type { Edit, Scenario } from './scenario.ts'
 
 export const queueName = 'orders'
 
-/** Longer than a worker waits for a step, and than the old rules wait before they skip one. */
+/** Longer than a worker waits for a step. */
 export const slowMs = 70_000
 
 export interface Build {
-  readonly isExact: boolean
+  /** The jobs that begin under it get no mark. */
+  readonly unmarks?: boolean
   /** The kinds of steps that its handlers have, and those that `removedSteps` lists. */
   readonly has: readonly Change[]
   readonly lists: readonly Change[]
@@ -68,12 +70,16 @@ export class Service {
       attempts: 12,
       backoff: false,
       jobs: { program: job, dates: job },
-      ...(this.#build.isExact && { replay: 'exact' }),
-      ...(this.#outside.scenario.edit && this.#outside.isUnderWay && { defaults: '0.7' }),
       errors: { Declined, Expired },
-      addedSteps: this.#build.edit === 'rename' && this.#build.lists.length > 0 ? ['added'] : [],
       removedSteps: this.#build.lists.map(change => new RegExp(`^${change}`)),
     })
+    if (this.#build.unmarks) {
+      const worker = (await orders.open()).worker(
+        inMode('unmarked', (_, given) => typesOfDates(given)),
+      )
+      this.#close = () => worker.close()
+      return
+    }
     const worker = await orders.worker(
       (job, given) => {
         const context = given as unknown as JobContext
@@ -172,7 +178,7 @@ export class Service {
   }
 }
 
-/** Shows the mode of a job before and after a deploy: only an exact one gets a Date back. */
+/** Shows the mark of a job before and after a deploy: only a marked one gets a Date back. */
 async function typesOfDates({ step }: JobContext): Promise<string> {
   const before = await step.run('before', () => new Date(0))
   await step.waitForEvent('deployed')

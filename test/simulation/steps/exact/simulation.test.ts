@@ -13,7 +13,7 @@ function brokenInvariant(scenario: Scenario): Promise<string | undefined> {
   )
 }
 
-test.each(seeds(2))('exact jobs keep their paths and finish, with the seed %i', async seed => {
+test.each(seeds(2))('jobs keep their paths and finish, with the seed %i', async seed => {
   const scenario = scenarioOf(seed)
   const broken = process.env.SHRINK && (await brokenInvariant(scenario))
   const fails = async (smaller: Scenario) => (await brokenInvariant(smaller)) === broken

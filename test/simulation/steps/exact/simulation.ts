@@ -1,4 +1,4 @@
-// Runs the random handlers of a scenario as exact jobs on a real broker in virtual time. Workers
+// Runs the random handlers of a scenario on a real broker in virtual time. Workers
 // are killed, closed and deployed, jobs are cancelled, and one deploy changes the handlers' steps.
 
 import type { Clock } from '@klamm/base/env'
@@ -45,7 +45,7 @@ class Site implements Surroundings {
   readonly #interruptions: Scenario['interruptions'][number][]
   #queue!: Queue
   #service: Service | undefined
-  #build: Build = { isExact: false, has: ['listed', 'unlisted'], lists: [] }
+  #build: Build = { unmarks: true, has: ['listed', 'unlisted'], lists: [] }
   /** Deploys and interruptions take turns. */
   #deploying: Promise<void> | undefined
   readonly #background: Promise<unknown>[] = []
@@ -72,7 +72,7 @@ class Site implements Surroundings {
   async run(): Promise<Parameters<typeof checkJob>[]> {
     const histories = [...this.histories.values()]
     workOnChildren(await this.#kafka.queue(childQueue, queueOptions))
-    await this.#switchModes()
+    await this.#checkUnmarked()
     this.isUnderWay = true
     await Promise.all(histories.map(history => this.#add(history)))
     await this.#clock.sleep(this.scenario.changeMs)
@@ -125,12 +125,7 @@ class Site implements Surroundings {
           await this.#queue.signal(id, 'deployed')
       await this.#clock.sleep(200)
     }
-    const isListed = edit === 'rename' && this.scenario.rollsBack
-    await this.#deploy({
-      edit,
-      ...(edit === 'rename' && { has: [] }),
-      lists: isListed ? ['unlisted'] : [],
-    })
+    await this.#deploy({ edit, ...(edit === 'rename' && { has: [] }), lists: [] })
     for (const { id } of histories) await this.#queue.signal(id, 'deployed')
     if (edit === 'rename') await this.#clock.sleep(400_000)
     await this.#untilQuiet()
@@ -140,13 +135,13 @@ class Site implements Surroundings {
       await this.#deploy({ edit: undefined, has: ['listed', 'unlisted'], lists: [] })
   }
 
-  /** A job that has begun under the old rules keeps them on a worker with the option. */
-  async #switchModes(): Promise<void> {
+  /** A job that has begun without the mark keeps plain JSON values. */
+  async #checkUnmarked(): Promise<void> {
     await this.#deploy({})
     this.#queue = await this.#kafka.queue(queueName, { create: false })
     const job = await this.#queue.add('dates', null)
     await this.#clock.sleep(1_000)
-    await this.#deploy({ isExact: true })
+    await this.#deploy({ unmarks: false })
     await this.#queue.signal(job.id, 'deployed')
     const types = await job.waitUntilFinished()
     demand('EXACT-4', types === 'string string', () => `an older job has got: ${types}`)
@@ -173,7 +168,7 @@ class Site implements Surroundings {
 
   async #replaceService(change: Partial<Build>, how: Interruption): Promise<void> {
     const histories = [...this.histories.values()]
-    if (how !== 'deploy' && how !== 'switch') {
+    if (how !== 'deploy') {
       for (const history of histories) history.isInterrupted = true
     }
     if (how === 'broker') {
@@ -182,11 +177,7 @@ class Site implements Surroundings {
     }
     if (how === 'kill') this.#service?.kill()
     else if (this.#service) this.#background.push(this.#service.close(how === 'close' ? 0 : dayMs))
-    // A job without a stored step would take the old rules.
-    const hasMode = ({ firsts }: History): boolean =>
-      firsts.has('resolved first') || firsts.has('aborted ')
-    const switches = how === 'switch' && histories.every(hasMode)
-    this.#build = { ...this.#build, isExact: this.#build.isExact !== switches, ...change }
+    this.#build = { ...this.#build, ...change }
     const node = this.#cluster.world.node(`machine-${this.#machines++}`)
     this.#service = new Service(node, this.#build, this)
     await this.#service.start()

@@ -14,7 +14,6 @@ import {
 } from '../../queue/common/limits.ts'
 import { handleOnly, whenClosed } from '../../queue/definitions/definitions.ts'
 import { checkLabel } from '../../queue/options/options.ts'
-import { replaySwitchesOf } from '../../queue/options/replay-options.ts'
 import type { Declared } from '../../queue/setup/subscriptions.ts'
 import type { Job, WorkerOptions } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'
@@ -42,7 +41,6 @@ const settingNames = [
   'history',
   'deadLetterRetention',
   'removedSteps',
-  'addedSteps',
   'schemaWait',
 ]
 const workerOptionNames = [...ofWorkers, 'errors']
@@ -156,7 +154,6 @@ function checkWorkerOptions(
   checkInteger('timeout', timeout, 1, maxTimerMs)
   checkInteger('completionDelay', completionDelay, 0, confirmationWaitMs)
   checkOneOf('stopBetweenSteps', stopBetweenSteps, [true, false])
-  replaySwitchesOf(given)
   if (name !== undefined) checkLabel('the name of a worker', name)
   if (isModule(handlers) && (options.use !== undefined || options.errors !== undefined))
     throw invalid('use and errors cannot be sent to a thread; pass them to threadHandler')

@@ -61,6 +61,11 @@ const knownClasses: ErrorList = {
   UnrecoverableError,
 }
 
+/** Whether a copy keeps this class although it is not listed. */
+export function isKnownClass(name: string): boolean {
+  return name === 'Error' || Object.hasOwn(knownClasses, name)
+}
+
 const secretKey =
   /header|cookie|auth(?!or)|authoriz|bearer|jwt|token|secret|passw|passphrase|pwd|credential|signature|session|(?:api|access|private).?key|connection.?string/i
 /** Where client libraries keep the request, or themselves. */

@@ -6,7 +6,6 @@
 import { inspect, types } from 'node:util'
 import { unrecoverableKey } from '../../error-marks.ts'
 import type { ErrorList } from '../types/replay-types.ts'
-import { classNamesOf, noteClassNames } from './error-classes.ts'
 
 /** An error as plain data. A cause or inner error that is not an Error becomes a string. */
 export interface ErrorFields {
@@ -41,15 +40,12 @@ const maxStackLength = 8_000
 
 const describedKeys = new Set(['name', 'message', 'stack', 'cause', 'errors'])
 
-const maxDetails = 64
-/** The texts that classify an error, as those of PostgreSQL do. Any other may be a credential. */
-const detailKey = /^(?:code|type|kind|status|constraint|schema|table|column|routine)(?:_name)?$/
-
 const oversize = new WeakSet<Error>()
 /** For the errors from a thread, whose classes only that thread has. */
 const keysOfCopies = new WeakMap<Error, readonly string[]>()
 const objectsOfCopies = new WeakMap<Error, ErrorFields['objects']>()
-const [maxKeys, maxPrototypes] = [8, 32]
+const classesOfCopies = new WeakMap<Error, readonly string[]>()
+const [maxKeys, maxClassNameLength, maxPrototypes] = [8, 100, 32]
 
 /**
  * Call with what a member of `job` or of the context throws. If it has refused a value as too
@@ -87,20 +83,6 @@ export function asError(thrown: unknown): Error {
 type ObjectsOf = (error: Error) => ErrorFields['objects']
 
 export function errorFields(thrown: unknown, list?: ErrorList, objectsOf?: ObjectsOf): ErrorFields {
-  return fieldsWith(thrown, propertiesOf, list, objectsOf)
-}
-
-/** With more properties than a dead letter shows, for a handler that may branch on any of them. */
-export function detailedErrorFields(thrown: unknown): ErrorFields {
-  return fieldsWith(thrown, error => ({ ...propertiesOf(error), ...detailsOf(error) }))
-}
-
-function fieldsWith(
-  thrown: unknown,
-  select: typeof propertiesOf,
-  list?: ErrorList,
-  objectsOf?: ObjectsOf,
-): ErrorFields {
   const seen = new Set<unknown>()
   const inner = (value: unknown): ErrorFields | string => {
     if (!isError(value))
@@ -120,11 +102,11 @@ function fieldsWith(
       name: textAt(error, 'name', limits.line),
       message: textAt(error, 'message', limits.message),
       frames: framesOf(error),
-      properties: attempt(() => select(error)) ?? {},
+      properties: attempt(() => propertiesOf(error)) ?? {},
       ...(objectsOf && { objects: objectsOfCopies.get(error) ?? attempt(() => objectsOf(error)) }),
       cause: cause === undefined ? undefined : inner(cause),
       errors: errors?.map(inner),
-      classes: attempt(() => classNamesOf(error)),
+      classes: classesOfCopies.get(error) ?? attempt(() => classNamesOf(error)),
       keys: keysOfCopies.get(error) ?? (list && attempt(() => listedKeysOf(error, list))),
       isOversize: oversize.has(error) || undefined,
       isUnrecoverable: attempt(() => unrecoverableKey in error) || undefined,
@@ -156,7 +138,7 @@ export function errorWith({
     Object.defineProperty(error, 'errors', { value, writable: true, configurable: true })
   }
   const stack = [`${name}: ${message}`, ...frames].join('\n')
-  if (classes !== undefined) noteClassNames(error, classes)
+  if (classes !== undefined) classesOfCopies.set(error, classes)
   if (keys !== undefined) keysOfCopies.set(error, keys)
   if (objects !== undefined) objectsOfCopies.set(error, objects)
   if (isUnrecoverable) markUnrecoverable(error)
@@ -255,16 +237,10 @@ function propertiesOf(error: Error): ErrorFields['properties'] {
   return Object.fromEntries(entries)
 }
 
-function detailsOf(error: Error): ErrorFields['properties'] {
-  const details: Record<string, ErrorFields['properties'][string]> = {}
-  for (const key of Object.keys(error).slice(0, maxDetails)) {
-    if (describedKeys.has(key) || key in Object.prototype || key.length > limits.line) continue
-    const value: unknown = attempt(() => Reflect.get(error, key))
-    if (typeof value === 'string' && detailKey.test(key)) details[key] = clipped(value, limits.line)
-    else if (value === null || typeof value === 'number' || typeof value === 'boolean')
-      details[key] = value
-  }
-  return details
+function classNamesOf(error: Error): ErrorFields['classes'] {
+  const all = prototypesOf(error).map(({ constructor: own }) => `${own?.name}`)
+  const names = all.slice(0, Math.min(maxKeys, [...all, 'Error'].indexOf('Error')))
+  return names.length === 0 ? undefined : names.map(name => name.slice(0, maxClassNameLength))
 }
 
 function inspected(value: unknown): string {

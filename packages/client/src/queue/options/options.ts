@@ -63,6 +63,8 @@ const advice: ReadonlyMap<string, string> = new Map([
     connection: 'remove it: the queue connects with the options of its Kafka client',
     repeat: 'use queue.upsertJobScheduler(id, { pattern })',
     every: 'use queue.upsertJobScheduler(id, { every })',
+    addedSteps: 'put a new step behind step.patched',
+    rejectAfterUndo: 'release resources with step.onRunEnd, in place of finally',
     deduplication: 'use jobId and dedupFor',
     version: queueOptionHint('version'),
     parent: 'use kafka.addFlow with dependsOn',

@@ -2,7 +2,7 @@
 // handler has reported, and stores with each step how far the handler has got with them.
 
 import { Buffer } from 'node:buffer'
-import { type OutputSpan, outputLimits } from '@klamm/protocol/job-output'
+import { outputLimits } from '@klamm/protocol/job-output'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
 import { hasCode, UnrecoverableError } from '../errors/errors.ts'
@@ -10,9 +10,8 @@ import { asError } from '../errors/thrown.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { base64Of } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
-import { hashOf, type KeptCalls, OutputReplay, type Written } from './output-replay.ts'
-import { OutputWriter } from './output-writer.ts'
-import { type Checkpoint, UnkeptCalls } from './unkept-calls.ts'
+import { hashOf, type KeptCalls, keptOf, OutputReplay, type Written } from './output-replay.ts'
+import { OutputWriter, type Size } from './output-writer.ts'
 import type { WritePlace } from './write-place.ts'
 
 /** `OutputWrite.marks`, a stored format. The hashes `output.own` are stored as `keeps`. */
@@ -24,8 +23,16 @@ interface Marks {
 }
 
 type Line = Omit<Written, 'text'>
-/** `index` counts the job's values up to and with this one. */
-type Value = Line & { readonly index: number; readonly length: number }
+type Value = Line & { readonly length: number }
+
+/** What is about to be sent to the store. */
+interface Checkpoint {
+  /** The step whose result or failure it is. */
+  readonly step?: string | undefined
+  readonly hasFailed?: boolean
+  /** Other steps are open. */
+  readonly isConcurrent?: boolean
+}
 
 export interface ReportHost {
   sendLine(text: string): Promise<void>
@@ -40,8 +47,9 @@ export class JobReports {
   readonly #host: ReportHost
   readonly #writer: OutputWriter
   readonly #marks: Marks[]
-  readonly #values = new UnkeptCalls<Value>()
-  readonly #lines = new UnkeptCalls<Line>()
+  /** The calls outside steps that no stored step or wait has followed yet. */
+  readonly #values: Value[] = []
+  readonly #lines: Line[] = []
   #progress: number | undefined
   #replay: ReturnType<typeof replayOf>
   #lineCount: number
@@ -54,7 +62,7 @@ export class JobReports {
     this.#host = host
     this.#writer = new OutputWriter(store, held, host.onFailure)
     this.#marks = marks.map(text => JSON.parse(text) as Marks)
-    // A broker of 0.4.0 does not report the position.
+    // Output that was stored below `klamm.version` 6 has no position.
     const until = keptUntil ?? (held.job.stepEnds ?? 0) - 1
     const late = keptUntil === undefined ? own : undefined
     if (own !== '') this.#marks.push({ output: { until, own, late } })
@@ -74,7 +82,7 @@ export class JobReports {
     const bytes = this.#store.format.output.encode(value, id, outputLimits.valueBytes)
     const hash = place.step === undefined ? hashOf(bytes) : ''
     // Only a repeat of the handler's own call is accepted at an ambiguous place.
-    const own = place.isAmbiguous ? { ...place, during: undefined } : place
+    const own = place.isAmbiguous ? { ...place, isBeside: false } : place
     const call = { text: base64Of(bytes), hash, place: own }
     const values = this.#replay.output.take(call)
     if (place.isAmbiguous && values.includes(call)) this.#host.onFailure(unmatchedOutputError(id))
@@ -84,16 +92,16 @@ export class JobReports {
 
   async log(text: string, place: WritePlace = this.#start): Promise<void> {
     const line = { text, hash: hashOf(Buffer.from(text)), place }
-    const isOwn = place.step === undefined && place.during === undefined
+    const isOwn = place.step === undefined && !place.isBeside
     // Lines that were written below `klamm.version` 6, or by a worker of 0.4.0, have no marks.
-    const isUnmarked = !this.#replay.hasLines && (!this.#hasLevel || !!this.#held.job.logLines)
-    if (isOwn && isUnmarked && place.isBehind) this.#lines.add({ hash: line.hash, place })
+    const lacksMarks = !this.#replay.hasLines && !!this.#held.job.logLines
+    if (isOwn && lacksMarks && place.isBehind) this.#lines.push({ hash: line.hash, place })
     else await Promise.all(this.#replay.log.take(line).map(each => this.#sendLine(each)))
   }
 
   /** Whether to store the progress that the handler reports here. */
   takesProgress(place: WritePlace = this.#start): boolean {
-    if (place.step !== undefined || place.during !== undefined) return true
+    if (place.step !== undefined || place.isBeside) return true
     const { position, isBehind, isPrompt } = place
     const until = this.#replay.progress
     if (isBehind || position < until || (position === until && isPrompt)) return false
@@ -101,36 +109,27 @@ export class JobReports {
     return true
   }
 
-  /** The handler has begun a step in this turn. */
-  claim(turn: number): void {
-    this.#values.claim(turn)
-    this.#lines.claim(turn)
-  }
-
   /**
    * Call right before a step or a wait is sent, so that the values are stored first. No later run
    * of the handler reports them again.
    */
   keep(at: Checkpoint): void {
-    const { kept: output, tail, tailStep } = this.#values.keep(at)
-    const marks = { output, log: this.#lines.keep(at).kept, progress: this.#progress }
-    const hasMarks = (output ?? marks.log ?? marks.progress) !== undefined
+    const output = keptOf(this.#values.splice(0), at.isConcurrent)
+    const log = keptOf(this.#lines.splice(0), at.isConcurrent)
+    const marks = { output, log, progress: this.#progress }
     this.#progress = undefined
-    if (hasMarks) this.#marks.push(marks)
-    if (!this.#hasLevel) {
-      this.#writer.keep(output && { keeps: (output.own ?? '') + (output.during ?? '') })
-    } else if (hasMarks || tailStep !== undefined) {
+    if ((output ?? log ?? marks.progress) !== undefined) {
+      this.#marks.push(marks)
       const stored = { ...marks, output: output && { ...output, own: undefined } }
-      const text = hasMarks ? JSON.stringify(stored) : ''
-      this.#writer.keep({ keeps: output?.own, marks: text, tail: spanOf(tail), tailStep })
+      this.#writer.keep({ keeps: output?.own, marks: JSON.stringify(stored) })
     } else this.#writer.keep(undefined)
     if (at.step !== undefined) this.#writer.stepEnded(at.step, at.hasFailed === true)
   }
 
   /** The handler starts from its top in another thread, because its own has ended. */
   restart(): void {
-    this.#writer.restart(spanOf(this.#values.clear()))
-    this.#lines.clear()
+    this.#writer.restart(sizeOf(this.#values.splice(0)))
+    this.#lines.length = 0
     this.#progress = undefined
     this.#replay = replayOf(this.#marks)
   }
@@ -147,10 +146,6 @@ export class JobReports {
     return this.#writer.flush()
   }
 
-  get #hasLevel(): boolean {
-    return this.#store.context.level.has('voidOutput')
-  }
-
   /** The place of a handler that has not used its `step` object yet. */
   get #start(): WritePlace {
     const isBehind = this.#held.job.steps?.some(({ after }) => after !== undefined) ?? false
@@ -159,14 +154,14 @@ export class JobReports {
 
   #append(values: readonly Written[]): void {
     for (const { text, hash, place } of values) {
-      const index = this.#writer.append(text, place)
-      if (place.step === undefined) this.#values.add({ hash, place, index, length: text.length })
+      this.#writer.append(text, place)
+      if (place.step === undefined) this.#values.push({ hash, place, length: text.length })
     }
   }
 
   async #sendLine({ text, hash, place }: Written): Promise<void> {
     if (this.#lineCount++ >= jobLimits.logLines) return this.#onFullLog()
-    if (place.step === undefined) this.#lines.add({ hash, place })
+    if (place.step === undefined) this.#lines.push({ hash, place })
     await this.#host.sendLine(text).catch((error: unknown) => {
       if (!hasCode(error, 'MESSAGE_TOO_LARGE')) throw error
       this.#onFullLog()
@@ -205,9 +200,7 @@ function replayOf(marks: readonly Marks[]): {
   }
 }
 
-function spanOf(values: readonly Value[]): OutputSpan | undefined {
-  const [first, last] = [values[0], values.at(-1)]
-  if (first === undefined || last === undefined) return undefined
+function sizeOf(values: readonly Value[]): Size | undefined {
   const length = values.reduce((sum, each) => sum + each.length, 0)
-  return { after: first.index - 1, until: last.index, count: values.length, length }
+  return values.length === 0 ? undefined : { count: values.length, length }
 }

@@ -152,8 +152,7 @@ export class OutputReader implements Follower, Disposable {
       return { entries: [], end: follow ? undefined : {} }
     }
     const feed = this.#host.feedOf(partition)
-    const hasLevel = this.#host.store.context.level.has('voidOutput')
-    const voids = hasLevel ? this.#filter?.count : undefined
+    const voids = this.#filter?.count
     const read = { id: this.#id, number: this.#number, after: this.#after, voids }
     this.#mayHaveNews = false
     const page = await this.#wait<OutputAnswer>((resolve, reject) =>

@@ -1,12 +1,11 @@
 // The readers of output of one `Queue`: limits their number, finds their jobs, and closes them.
 
 import type { Timer } from '@klamm/base/env'
-import { levels } from '@klamm/protocol/levels'
 import { exiting } from '../../diagnostics.ts'
 import { KafkaError } from '../../errors.ts'
 import type { JobAdder } from '../adding/job-adder.ts'
 import { earlyJobMs, longPollMs, maxOutputReaders, unknownJobMs } from '../common/limits.ts'
-import { closedError, endError, needsLevel } from '../errors/errors.ts'
+import { closedError, endError } from '../errors/errors.ts'
 import type { JobReader } from '../finding/job-reader.ts'
 import { timeOfId } from '../payloads/records.ts'
 import type { Store } from '../store/store.ts'
@@ -38,10 +37,7 @@ export class OutputReaders implements ReaderHost {
   async open(id: string, options: ReaderOptions, isBrowser = false): Promise<OutputReader> {
     const isChosen = this.#adder.ids.kindOf(id) === undefined
     const waitMs = isChosen ? unknownJobMs[isBrowser ? 'browser' : 'program'] : 0
-    const reader = new OutputReader(this, id, options, waitMs)
-    const hasLevel = await this.store.context.level.reaches(levels.output, options.signal)
-    if (!hasLevel) throw needsLevel('output', 'reading the output of a job')
-    return reader
+    return new OutputReader(this, id, options, waitMs)
   }
 
   async *entries(id: string, options: OutputOptions): AsyncGenerator<OutputEntry, void> {

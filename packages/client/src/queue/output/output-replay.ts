@@ -17,18 +17,36 @@ export interface KeptCalls {
   readonly own?: string | undefined
   /** Those of them that a replay may make at a later position. */
   readonly late?: string | undefined
-  /** The hashes of the calls with `WritePlace.during`. */
+  /** The hashes of the calls with `WritePlace.isBeside`. */
   readonly during?: string | undefined
 }
 
 export interface Written {
   readonly text: string
   readonly hash: string
-  place: WritePlace
+  readonly place: WritePlace
 }
 
 export function hashOf(bytes: Uint8Array): string {
   return (murmur2(bytes) >>> 0).toString(36).padStart(hashLength, '0')
+}
+
+/** What to store of these calls. With `isConcurrent`, other steps are open. */
+export function keptOf(
+  calls: readonly Omit<Written, 'text'>[],
+  isConcurrent: boolean | undefined,
+): KeptCalls | undefined {
+  if (calls.length === 0) return undefined
+  let [until, own, late, during] = [0, '', '', '']
+  for (const { hash, place } of calls) {
+    until = Math.max(until, place.position)
+    if (place.isBeside) during += hash
+    else {
+      own += hash
+      if (isConcurrent || place.isConcurrent) late += hash
+    }
+  }
+  return { until, own: own || undefined, late: late || undefined, during: during || undefined }
 }
 
 class Hashes {
@@ -78,7 +96,7 @@ export class OutputReplay {
     const isReplaying = place.isBehind || place.position <= this.#until
     if (place.step !== undefined) return isReplaying ? [call] : [...this.settle(), call]
     // A function that runs is new work, and so is what its callbacks write.
-    const isOwn = place.during === undefined
+    const isOwn = !place.isBeside
     const isLate = !place.isPrompt && this.#late.count(hash) > 0
     const mayRepeat = isLate || place.isBehind || (isOwn && (isReplaying || place.mayBeBehind))
     if (mayRepeat && this.#left > 0 && this.#own.take(hash)) {

@@ -7,13 +7,13 @@ import { type OutputWrite, outputLimits } from '@klamm/protocol/job-output'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
 import { outputBufferLength, outputLingerMs } from '../common/limits.ts'
-import { cancelledError, lockLostError, needsLevel } from '../errors/errors.ts'
+import { cancelledError, lockLostError } from '../errors/errors.ts'
 import { asError } from '../errors/thrown.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import type { Store } from '../store/store.ts'
 import type { WritePlace } from './write-place.ts'
 
-interface Size {
+export interface Size {
   count: number
   length: number
 }
@@ -41,8 +41,6 @@ export class OutputWriter {
   /** The length of the values in `#pieces`, and of those that are being sent. */
   #unsent = 0
   #unconfirmed = 0
-  /** Of the last piece. Void values are deleted by the piece, so a tail has its own. */
-  #during: WritePlace['during']
   #restarts: true | undefined
   /** What the current call of each step's function has written, and what a failed one has. */
   readonly #writing = new Map<string, Size>()
@@ -64,17 +62,15 @@ export class OutputWriter {
 
   /** Throws if no value can be stored. */
   check(): void {
-    if (!this.#held.session.numbersSteps) throw needsLevel('output', 'job.write')
     if (this.failure !== undefined) throw this.failure
     if (this.#held.revoked !== undefined) throw this.#claimEnded()
   }
 
-  /** Returns the number of the value in the job's output. Throws if that is full. */
-  append(text: string, { step, during }: WritePlace): number {
-    const owner = step ?? during ?? undefined
-    if (owner !== undefined) {
-      this.#discount(this.#failed.get(owner))
-      this.#failed.delete(owner)
+  /** Throws if the job's output is full. */
+  append(text: string, { step }: WritePlace): void {
+    if (step !== undefined) {
+      this.#discount(this.#failed.get(step))
+      this.#failed.delete(step)
     }
     if (this.#count >= outputLimits.values || this.#length + text.length > outputLimits.length) {
       const limit = `${outputLimits.values} values and ${outputLimits.length * 0.75} bytes`
@@ -86,16 +82,15 @@ export class OutputWriter {
     const last = this.#pieces.at(-1)
     const isFull =
       this.#pieceLength >= outputLimits.pieceLength || last?.values.length === jobLimits.items
-    const isAlike = last !== undefined && last.step === step && this.#during === during
+    const isAlike = last !== undefined && last.step === step
     const piece =
       isAlike && !isFirst && !isFull ? last : this.#addPiece({ values: [], step, isFirst })
     piece.values.push(text)
-    this.#during = during
     this.#count += 1
     this.#length += text.length
     this.#pieceLength += text.length
     this.#unsent += text.length + valueOverhead
-    return ++this.#index
+    this.#index += 1
   }
 
   /** Call after `append`. Returns a promise if the handler should wait. */
@@ -107,9 +102,8 @@ export class OutputWriter {
   }
 
   /** Sends the values, and these fields after them. */
-  keep(kept: Pick<OutputWrite, 'keeps' | 'marks' | 'tail' | 'tailStep'> | undefined): void {
+  keep(kept: Pick<OutputWrite, 'keeps' | 'marks'> | undefined): void {
     if (kept) Object.assign(this.#pieces.at(-1) ?? this.#addPiece({ values: [] }), kept)
-    if (kept?.tail && kept.tailStep !== undefined) this.#charge(kept.tailStep, kept.tail)
     this.#send()
   }
 
@@ -145,7 +139,7 @@ export class OutputWriter {
   }
 
   #discount(size: Size | undefined): void {
-    if (size === undefined || !this.#store.context.level.has('voidOutput')) return
+    if (size === undefined) return
     this.#count -= size.count
     this.#length -= size.length
   }

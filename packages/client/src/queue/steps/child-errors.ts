@@ -33,6 +33,11 @@ function short(fields: ErrorFields, keepsObject: KeyFilter): ErrorFields {
   }
 }
 
-export function codeOf({ properties: { code } }: ErrorFields): ErrorFields['properties'] {
+/** For a queue whose serializer protects the properties and causes of errors. */
+export function withCodeOnly(fields: ErrorFields): ErrorFields {
+  return { ...fields, properties: codeOf(fields), cause: undefined, errors: undefined }
+}
+
+function codeOf({ properties: { code } }: ErrorFields): ErrorFields['properties'] {
   return code === undefined ? {} : { code }
 }

@@ -15,27 +15,26 @@ import type { PatchOptions } from '../types/patch-types.ts'
 import { changeOfWait } from './core/changed-waits.ts'
 import { markerOf } from './core/patches.ts'
 import { RunMachine } from './core/run-machine.ts'
-import { ExactMode } from './exact-mode.ts'
 import { invocationOf } from './invocations.ts'
 import { methodsAmongSteps } from './job-methods.ts'
-import { type ErrorClasses, type HandlerCode, LegacyMode } from './legacy/legacy-mode.ts'
 import { type Limiter, LimiterSlots } from './limiter-slots.ts'
+import { ReportPlaces } from './report-places.ts'
 import { RunFailures } from './run-failures.ts'
-import type { ReplayMode, Run, RunEnding } from './run-parts.ts'
+import type { Run } from './run-parts.ts'
 import { type SignalReader, withReader } from './signal-readers.ts'
 import { StepCall, type Work } from './step-call.ts'
 import { originStep, runningStep, stepError, warnOfInnerWait } from './step-function.ts'
 import type { JobMethods, StepHistory, StepHost, StepRequest } from './step-host.ts'
 import { StepTurns } from './step-turns.ts'
+import { unlistedClassIn } from './stored-errors.ts'
 import { UndoRun } from './undo-run.ts'
-
-export { runEndedError } from './legacy/ended-runs.ts'
-export type { ErrorClasses }
 
 const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
 /** `onRunEnd` may abort what the handler awaits. That wakes its job only up to this patience. */
 const cleanupWakes = { withinMs: 100, maxPatienceMs: 60_000 }
 const maxPatchLength = 200
+/** A function that keeps catching the abort gets no further answer, which ends its loop. */
+const maxRefusals = 1_000
 
 export class HandlerSteps implements Run {
   readonly key: symbol = Symbol()
@@ -43,7 +42,7 @@ export class HandlerSteps implements Run {
   readonly clock: Clock
   readonly history: StepHistory
   readonly machine: RunMachine<StepCall>
-  readonly mode: ReplayMode
+  readonly places: ReportPlaces = new ReportPlaces(this)
   readonly turns: StepTurns
   readonly failures: RunFailures = new RunFailures(this)
   readonly unobserved: Set<StepCall> = new Set()
@@ -59,28 +58,25 @@ export class HandlerSteps implements Run {
   #replaced: Promise<void> | undefined
   /** Whether the host takes the replay to be behind. */
   #isBehind: boolean
+  #refusals = 0
 
-  constructor(
-    host: StepHost,
-    clock: Clock,
-    startedAtMs: number,
-    code: HandlerCode,
-    classes?: ErrorClasses,
-  ) {
+  constructor(host: StepHost, clock: Clock, startedAtMs: number) {
     this.host = host
     this.clock = clock
     this.history = host.open(step => {
       this.machine.ended(step)?.matched(step)
       this.turns.next()
     })
-    const { undo, replay, removedSteps, addedSteps } = this.history
-    const isExact = replay === 'exact'
-    const [isRemoved, isAdded] = isExact ? [matcherOf(removedSteps), matcherOf(addedSteps)] : []
-    this.machine = new RunMachine({ ...this.history, isExact, isRemoved, isAdded })
+    const { undo, steps, isUnmarked, removedSteps } = this.history
+    const isRemoved = matcherOf(removedSteps)
+    this.machine = new RunMachine({ ...this.history, isRemoved })
+    for (const step of isUnmarked ? steps : []) {
+      const problem = isRemoved?.(step.name) ? undefined : unlistedClassIn(step, host.errors)
+      if (problem !== undefined) this.machine.holdAt(step, problem)
+    }
     this.#isBehind = this.machine.unreached !== undefined
     this.undo = undo && new UndoRun(this)
     this.turns = new StepTurns(this, startedAtMs)
-    this.mode = isExact ? new ExactMode(this) : new LegacyMode(this, code, classes)
     this.turns.next()
   }
 
@@ -140,7 +136,6 @@ export class HandlerSteps implements Run {
   abort(reason: unknown): void {
     const parked = this.machine.abort(reason)
     this.#setUnreached(this.machine.unreached)
-    if (parked.length > 0) this.mode.observe({ type: 'unparked' })
     for (const call of parked) call.reject(reason)
     for (const call of this.machine.calls.values()) call.abort(reason)
     this.turns.next()
@@ -151,16 +146,13 @@ export class HandlerSteps implements Run {
    * with the refusal of a `step.invoke` that the handler has ignored.
    */
   async returned(): Promise<void> {
-    const { machine, mode, turns } = this
+    const { machine, turns } = this
     if (!this.#isRunning()) return await this.#replaced
     if (!machine.returned()) await turns.completion()
     // An undo must not overtake its step, and a cancellation may be on its way.
-    const isExact = this.history.replay === 'exact'
-    const isAwaited = ({ isAbortable, request }: StepCall): unknown =>
-      isAbortable &&
-      (machine.aborted ?? (isExact && request.kind === 'run' && request.options?.undo))
+    const isAwaited = ({ isRunning, request }: StepCall): unknown =>
+      isRunning && (machine.aborted ?? (request.kind === 'run' && request.options?.undo))
     if ([...machine.calls.values()].some(isAwaited)) await turns.drain()
-    mode.observe({ type: 'finished' })
     for (const call of machine.complete()) call.start()
     this.close()
     for (const call of this.unobserved) if (call.kind !== 'invoke') call.reportIfFailed()
@@ -175,13 +167,11 @@ export class HandlerSteps implements Run {
   /** Call when the handler has thrown, and await it before the error ends the attempt. */
   async threw(error: unknown): Promise<void> {
     if (!this.#isRunning()) return await this.#replaced
-    this.mode.observe({ type: 'finished' })
-    const { passed, position } = this.machine.replay
-    const legacy = !this.history.replay && { passed: this.turns.isReacting ? position : passed }
+    const { passed } = this.machine.replay
     this.#setUnreached(this.failures.isFromInserted(error) ? undefined : this.machine.unreached)
     if (this.machine.isBusy) await this.turns.drain()
     this.close()
-    const verdict = { ...this.failures.verdictOn(error, passed), ...legacy }
+    const verdict = this.failures.verdictOn(error, passed)
     // The stored steps may rest on the failures before them, so a failed replay repeats none.
     this.host.judge(this.#isBehind ? { ...verdict, repeats: [] } : verdict)
   }
@@ -192,24 +182,23 @@ export class HandlerSteps implements Run {
   }
 
   /** The attempt is over. */
-  close(how: RunEnding = 'ended'): void {
+  close(): void {
     this.machine.close()
     this.turns.close()
     for (const call of this.machine.waiting) call.cancelBackOff()
     if (this.#cleanups || this.#slots) this.#returnResources()
-    this.mode.observe({ type: 'closed', how })
   }
 
   suspend(): void {
     const names = this.#waitingNames
     this.machine.drop()
-    this.close('suspended')
+    this.close()
     this.host.suspend(names)
   }
 
   hold(hold: StepHold): void {
     this.machine.drop()
-    this.close('suspended')
+    this.close()
     this.host.hold(hold)
   }
 
@@ -219,15 +208,14 @@ export class HandlerSteps implements Run {
   }
 
   release(): void {
-    this.close('released')
+    this.close()
     this.host.release()
   }
 
-  rerun(how: RunEnding, step: string, patienceMs: number): void {
+  rerun(step: string, patienceMs: number): void {
     const names = this.#waitingNames
     const replace = async (): Promise<void> => {
-      if (how === 'ended') await this.turns.drain()
-      this.close(how)
+      this.close()
       await this.host.rerun(patienceMs)
       this.host.suspend(names.length > 0 ? names : [step])
     }
@@ -241,15 +229,27 @@ export class HandlerSteps implements Run {
     return this.machine.answers(isInner)
   }
 
-  /** An exact run waits for its running functions, unless one may never get its answer. */
+  refusal(): Promise<never> {
+    const { machine, turns } = this
+    const isInFunction = runningStep(this) !== undefined && machine.answers(true)
+    if (isInFunction && ++this.#refusals <= maxRefusals) {
+      const refusal = Promise.reject(machine.aborted?.reason)
+      // The reason of the abort is reported as the end of the attempt.
+      refusal.catch(() => {})
+      return refusal
+    }
+    machine.ignored()
+    turns.next()
+    return new Promise(() => {})
+  }
+
+  /** Waits for the running functions, unless one may never get its answer. */
   #returnResources(): void {
-    const calls = this.history.replay === 'exact' ? [...this.machine.calls.values()] : []
+    const calls = [...this.machine.calls.values()]
     const running = calls.filter(call => call.isRunning)
     if (running.length > 0 && !calls.some(call => call.isInner && !call.isSettled)) {
       this.#inUse ??= Promise.withResolvers()
-      void Promise.allSettled(running.map(call => call.afterTry(() => {}))).then(
-        this.#inUse.resolve,
-      )
+      void Promise.allSettled(running.map(call => call.tried)).then(this.#inUse.resolve)
     }
     if (this.#cleanups?.length && this.history.patienceMs > cleanupWakes.maxPatienceMs)
       this.#wakesFromMs = this.clock.monotonicMs() + cleanupWakes.withinMs
@@ -274,11 +274,11 @@ export class HandlerSteps implements Run {
 
   /** Call whenever the handler does something. If its run was dropped, it was only slow. */
   #isRunning(): boolean {
-    const { machine, mode } = this
-    if (machine.phase === 'running') mode.observe({ type: 'activity' })
-    else if (mode.isUnwinding || this.clock.monotonicMs() < this.#wakesFromMs) return false
-    else if (machine.continued()) this.host.wake(this.turns.nextPatienceMs)
-    return machine.phase === 'running'
+    const { machine } = this
+    if (machine.phase === 'running') return true
+    if (this.clock.monotonicMs() >= this.#wakesFromMs && machine.continued())
+      this.host.wake(this.turns.nextPatienceMs)
+    return false
   }
 
   #typeError(problem: string): unknown {
@@ -294,7 +294,7 @@ export class HandlerSteps implements Run {
       const problem = 'step.withLimit needs two functions: a limiter, and the work'
       return Promise.reject(this.#typeError(problem))
     }
-    if (!this.onActivity()) return this.mode.refusal()
+    if (!this.onActivity()) return this.refusal()
     // No step starts, and an undo may need the limiter.
     if (this.undo && !this.undo.running) return new Promise(resolve => resolve(work()))
     this.#slots ??= new LimiterSlots(
@@ -329,22 +329,21 @@ export class HandlerSteps implements Run {
   }
 
   #call<T>(request: StepRequest, work?: Work): Promise<T> {
-    const { machine, mode } = this
+    const { machine } = this
     const call = new StepCall(this, request, work, runningStep(this))
-    mode.observe({ type: 'called', call })
+    if (!call.isInner) this.places.isAtStep = true
     if (call.kind === 'invoke' || !call.isInner) {
       this.unobserved.add(call)
       onObserved(call.answer.promise, () => {
         this.unobserved.delete(call)
-        if (call.kind !== 'invoke' && this.history.replay !== 'exact') return
         if (call.isInner || call.isSettled || runningStep(this) === undefined) return
         machine.awaitedInside()
         this.turns.next()
       })
     }
-    if (!this.onActivity()) return mode.refusal(call)
+    if (!this.onActivity()) return this.refusal()
     if (machine.phase === 'running') this.turns.begun()
-    if (machine.aborted !== undefined) return mode.refusal(call)
+    if (machine.aborted !== undefined) return this.refusal()
     try {
       this.#check(call)
       this.#begin(call)
@@ -381,7 +380,8 @@ export class HandlerSteps implements Run {
       if (isRepeated) return void earlier.repeatedBy(call)
       throw this.#misuse(`the step name ${name} is used twice in one job`)
     }
-    if (this.#holdsForChangedWait(call)) return
+    this.#checkWait(call)
+    if (machine.isHeld && !call.isInner) return void machine.ignored()
     // A retry of the outer step would be pointless if it got the same failures.
     const stored = machine.replay.begin(name, outer?.isRetry ?? false)
     if (stored !== undefined && stored.kind !== kind) {
@@ -393,38 +393,35 @@ export class HandlerSteps implements Run {
     const admission = machine.begin(call, stored)
     if (machine.unreached === undefined) this.#setUnreached(undefined)
     call.matched(stored)
-    this.mode.observe({ type: 'admitted', call, admission })
     if (machine.isUndoing) this.undo?.endReplay()
-    const isNew = stored === undefined && this.history.replay === 'exact'
+    const isNew = stored === undefined
     if (admission === 'ignore' && isNew && !machine.isUndoing) call.validate()
     if (admission === 'replay' || admission === 'ignore') return void this.turns.next()
     if (admission !== 'insert') this.#place(call)
     if (isNew && call.request.kind === 'event')
-      call.request.replaces = removedWaits(this.history, machine.calls, admission === 'insert')
+      call.request.replaces = removedWaits(this.history, machine.calls)
     const slot = this.#slots?.awaitedSlot
     if (admission === 'defer' || slot !== undefined) call.defer(slot)
     if (admission !== 'defer') call.start()
     else if (isNew) call.validate()
   }
 
-  #holdsForChangedWait({ request, name, isInner }: StepCall): boolean {
-    if (request.kind !== 'event' || this.undo !== undefined) return false
-    const { machine, history } = this
+  #checkWait({ request, name, isInner }: StepCall): void {
+    if (request.kind !== 'event' || this.undo !== undefined) return
+    const { machine } = this
     const stored = machine.replay.peek(name)
     const wanted = [request.events ?? request.options?.event ?? name].flat()
     const change = stored && changeOfWait(stored, wanted, machine.replay.passed)
-    if (stored === undefined || change === undefined) return false
+    if (stored === undefined || change === undefined) return
     // A run cannot be held while a step's function is running.
-    const holds = history.holdsChangedWaits === true && history.replay === 'exact' && !isInner
-    if (holds) machine.waitChanged(stored, change)
-    else warnOnce('KLAMM_WAIT_CHANGED', change, wanted.join())
-    return holds
+    if (isInner) warnOnce('KLAMM_WAIT_CHANGED', change, wanted.join())
+    else machine.holdAt(stored, change)
   }
 
   /** Adds to the request where the handler is; see `StepStart`. */
-  #place({ request, outer: running }: StepCall): void {
+  #place({ request }: StepCall): void {
     // A function may go on after its step has failed, and a replay skips that part too.
-    const outer = this.history.replay === 'exact' ? originStep(this.key) : running
+    const outer = originStep(this.key)
     if (outer === undefined) {
       const gapMs = Math.floor(this.turns.gapMs) || undefined
       Object.assign(request, { after: this.machine.replay.position, gapMs })

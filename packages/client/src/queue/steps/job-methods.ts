@@ -11,38 +11,33 @@ import type { UndoRun } from './undo-run.ts'
 type Send<T> = (value: T, place: WritePlace) => Promise<void>
 
 export function methodsAmongSteps(run: Run, methods: JobMethods): JobMethods {
-  const { machine, mode, turns, undo } = run
+  const { machine, turns, undo } = run
   if (undo !== undefined) return methodsOfUndo(undo, methods)
   const { updateProgress, log, dependencies, write } = methods
   return {
-    updateProgress: progress => reported(run, updateProgress, progress),
-    log: text => reported(run, log, text),
-    dependencies: () => (run.onActivity() ? turns.track(dependencies()) : mode.refusal()),
+    updateProgress: progress => turns.track(placed(run, updateProgress, progress)),
+    log: text => turns.track(placed(run, log, text)),
+    dependencies: () => (run.onActivity() ? turns.track(dependencies()) : run.refusal()),
     write(value) {
       // Its values would mix with those of the step's next attempt.
       if (isAbandoned(run)) return Promise.resolve()
-      if (!run.onActivity()) return mode.refusal()
+      if (!run.onActivity()) return run.refusal()
       if (runningStep(run) !== undefined || machine.aborted === undefined) {
         return turns.track(placed(run, write, value))
       }
       // An aborted handler takes a path that no other run takes, but a running step may be stored.
       turns.next()
-      return mode.refusal()
+      return run.refusal()
     },
   }
 }
 
-function reported<T>(run: Run, send: Send<T>, value: T): Promise<void> {
-  run.mode.observe({ type: 'reported' })
-  return run.turns.track(placed(run, send, value))
-}
-
 function placed<T>(run: Run, send: Send<T>, value: T): Promise<void> {
-  const { position, missing, mayBeBehind } = run.machine.replay
+  const { position, missing } = run.machine.replay
   const [step, isBehind] = [runningStep(run)?.name, missing !== undefined]
   if (step !== undefined) return send(value, { step, position, isBehind, isPrompt: false })
-  const place = { position, isBehind, mayBeBehind, isPrompt: false }
-  return run.mode.report(place, completed => send(value, completed))
+  const place = { position, isBehind, isPrompt: false }
+  return run.places.report(place, completed => send(value, completed))
 }
 
 /** Only the calls of an undo count. An earlier run has made those of the handler. */

@@ -1,13 +1,9 @@
 // The durable steps of one attempt, as the job store has them: stores results and failures, starts
 // waits, and passes on all ends in the order of their numbers.
-//
-// A store below `klamm.version` 5 numbers nothing. It gets only results, and the waits of a job
-// that suspends; failures and back-offs then stay in memory.
 
 import { present } from '@klamm/base'
 import type { StepHold } from '@klamm/protocol/job-holds'
 import {
-  type JobBackoff,
   type JobStep,
   jobBackoffOf,
   jobLimits,
@@ -27,9 +23,8 @@ import { base64Of } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { QueueReference } from '../types/flow-types.ts'
 import { holdOfFailure } from './core/failed-runs.ts'
-import { warnOfProgrammingError } from './exact-mode.ts'
 import { failedRunOf, historyOf } from './host/replay-inputs.ts'
-import { type Begun, StepClaim } from './host/step-claim.ts'
+import { StepClaim } from './host/step-claim.ts'
 import { StepEnds } from './host/step-ends.ts'
 import { readValue } from './host/step-values.ts'
 import { StepWaits } from './host/step-waits.ts'
@@ -95,7 +90,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     settings: ReplaySettings,
   ) {
     super(store, host, held, settings)
-    this.wakeJob = this.isNumbered ? wakeJob : ignore
+    this.wakeJob = wakeJob
     this.#settings = settings
     this.#count = held.job.steps?.length ?? 0
     this.#ends = new StepEnds(this, step => {
@@ -129,22 +124,19 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     const steps = this.orFail(() => stored.map(step => format.withThrown(step, this.held.job.id)))
     return {
       ...historyOf(this.held.job, this.#settings, steps),
-      replay: this.replay,
       hasSerializer: format.serde !== undefined,
       timeoutMs: this.run?.timeoutMs,
     }
   }
 
   async begin(request: StepRequest): Promise<void> {
-    const checked = this.#begin(request)
-    return this.#patching ? Promise.all([checked, this.#patching]).then(ignore) : checked
+    this.#begin(request)
+    return this.#patching
   }
 
   savePatch(marker: StepStart): Promise<void> {
     const save = async (): Promise<void> => {
-      const checked = this.#begin({ ...marker, kind: 'run', options: undefined })
-      // Without a pause, so that the marker precedes the waits that follow it.
-      if (checked !== undefined) await checked
+      this.#begin({ ...marker, kind: 'run', options: undefined })
       await this.#save(marker.name, undefined)
     }
     // `failed` ends the attempt with the error, here and in `rerun`.
@@ -152,10 +144,9 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     return this.#patching
   }
 
-  #begin(request: StepRequest): Promise<void> | undefined {
+  #begin(request: StepRequest): void {
     const { name } = request
     this.begun.delete(name)
-    if (request.turn !== undefined) this.output?.claim(request.turn)
     checkStep(request)
     if ('time' in request) warnOfSeconds(this.store.context, 'step.sleepUntil', request.time)
     this.run?.beginning()
@@ -164,12 +155,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
       throw new KafkaError('MESSAGE_TOO_LARGE', `job ${this.held.job.id} ${problem}`)
     }
     const startedAt = this.store.context.core.env.clock.wallMs()
-    if (!this.store.context.level.has('undo'))
-      Object.assign(request, { around: undefined, code: undefined })
-    if (request.namesakes && !this.store.context.level.has('namesakes'))
-      Object.assign(request, { namesakes: undefined })
-    this.begun.set(name, { request, startedAt, failures: 0 })
-    return this.checkMode()
+    this.begun.set(name, { request, startedAt })
   }
 
   prepare(name: string): Promise<void> {
@@ -178,7 +164,6 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   async registerUndo(name: string): Promise<void> {
-    await this.requireLevel('undo', 'the undo of a step')
     await this.send({
       op: 'registerUndo',
       claim: this.held.job.claim,
@@ -200,17 +185,14 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   async #save(name: string, result: unknown): Promise<void> {
     const { job } = this.held
     const step = this.stepOf(name)
-    const { kind, after, gapMs, code, startedAt } = step
+    const { kind, after, gapMs, startedAt } = step
     const plain = this.values ? this.values.store(result, name) : result
     const value = base64Of(this.store.format.steps.encode(plain, `${job.id} (step ${name})`))
     const { claim } = job
-    const stored = this.isNumbered
-      ? await this.send({ ...step, op: 'endStep', claim, value })
-      : await this.send({ op: 'step', claim, name, value, startedAt })
+    const { order } = await this.send({ ...step, op: 'endStep', claim, value })
     this.#undoable.delete(name)
-    if (this.isNumbered) this.run?.progressed()
-    const order = stored === true ? this.#ends.nextOrder : stored.order
-    this.#ends.add({ name, kind, after, gapMs, code, startedAt, order, endedAt: startedAt, value })
+    this.run?.progressed()
+    this.#ends.add({ name, kind, after, gapMs, startedAt, order, endedAt: startedAt, value })
   }
 
   async fail(
@@ -234,21 +216,19 @@ export class JobSteps extends StepClaim implements AttemptSteps {
       ...(backoff === undefined ? ending : { error: ending.error, stack, backoff }),
       needsNoUndo,
     }
-    if (this.replay && !isRetried) warnOfLostParts(name, given.thrown)
+    if (!isRetried) warnOfLostParts(name, given.thrown)
     const format = this.store.format.steps
     if (format.serde !== undefined) {
       const job = `${this.held.job.id} (step ${name})`
       const thrown = backoff ? undefined : given.thrown
       Object.assign(
         failure,
-        this.orFail(() => serializedFailure(format, job, fields, thrown, this.replay)),
+        this.orFail(() => serializedFailure(format, job, fields, thrown)),
       )
     }
-    if (!this.isNumbered && backoff !== undefined) return await this.#backOff(begun, backoff)
     const { claim } = this.held.job
-    const { order, retryInMs } = this.isNumbered
-      ? await this.send({ op: 'endStep', claim, ...step, failure }).catch(this.failed)
-      : { order: this.#ends.nextOrder, retryInMs: undefined }
+    const ended = this.send({ op: 'endStep', claim, ...step, failure })
+    const { order, retryInMs } = await ended.catch(this.failed)
     if (backoff === undefined)
       this.#ends.add({ ...step, ...ending, order, failedAt: step.startedAt })
     if (backoff === undefined && delay !== undefined && order !== undefined) {
@@ -299,7 +279,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   hold(hold: StepHold): void {
-    this.heldAt = this.store.context.level.has('deploys') ? hold : { ...hold, error: undefined }
+    this.heldAt = hold
     this.run?.hold(hold)
   }
 
@@ -309,16 +289,9 @@ export class JobSteps extends StepClaim implements AttemptSteps {
 
   /** The hold that takes the place of the job's end, if the attempt fails with this error. */
   holdFor(fields: ErrorFields): StepHold | undefined {
-    const [{ job }, settings] = [this.held, this.#settings]
-    if (!this.replay || settings.endsFailedReplays || settings.holdFailedReplays === false)
-      return undefined
+    if (this.#settings.endsFailedReplays) return undefined
     const place = { unreached: this.#unreached, last: this.#ends.last, verdict: this.verdict }
-    const run = failedRunOf(job, settings, place, fields)
-    const hold = holdOfFailure(run)
-    // Only a job that has replayed steps can have come from another build.
-    const isAvoidable = job.steps?.length && holdOfFailure({ ...run, holdsProgrammingErrors: true })
-    if (hold === undefined && isAvoidable) warnOfProgrammingError(job.name, fields.name)
-    return hold
+    return holdOfFailure(failedRunOf(this.held.job, this.#settings, place, fields))
   }
 
   extendTimeout(ms: number): void {
@@ -340,18 +313,12 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   judge(verdict: Verdict): void {
-    this.verdict = this.isNumbered ? verdict : { ...verdict, repeats: [] }
+    this.verdict = verdict
   }
 
   override close(): void {
     this.#waits?.close()
     super.close()
-  }
-
-  async #backOff(begun: Begun, { delayMs, maxDelayMs }: JobBackoff): Promise<0> {
-    const ms = Math.min(delayMs * 2 ** begun.failures++, maxDelayMs)
-    await this.store.context.core.env.clock.sleep(ms, this.ended)
-    return 0
   }
 }
 

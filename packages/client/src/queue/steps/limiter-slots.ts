@@ -100,11 +100,6 @@ export class LimiterSlots {
     }
   }
 
-  /** Runs the oldest queued work without a slot, also its new steps. */
-  skipQueue(): void {
-    void this.#queued.values().next().value?.start(false)
-  }
-
   /** No work starts from now on. The slots are returned at once, or after `inUse`. */
   close(inUse?: Promise<unknown>): void {
     if (this.#isClosed) return

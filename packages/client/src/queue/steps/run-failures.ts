@@ -6,6 +6,7 @@ import { errorFields, partsOf } from '../errors/thrown.ts'
 import type { Run } from './run-parts.ts'
 import type { StepCall } from './step-call.ts'
 import type { Verdict } from './step-host.ts'
+import { restoreError } from './stored-errors.ts'
 
 /** A loop that catches a misuse for ever would never let the event loop turn. */
 const maxMisuses = 1_000
@@ -34,10 +35,15 @@ export class RunFailures {
     return this.#names?.has(name) === true
   }
 
+  errorOf(step: JobStep | undefined): unknown {
+    const { host, history } = this.#run
+    return restoreError(step?.thrown ?? '{}', host.errors, history.isUnmarked)
+  }
+
   /** The handler gets `error` for this end. */
   thrown(error: unknown, step: JobStep): void {
     if (step.child !== undefined && step.thrown !== undefined) {
-      const value = this.#run.mode.restoreError(step.thrown)
+      const value = this.errorOf(step)
       Object.defineProperty(error, 'cause', { value, writable: true, configurable: true })
     }
     if (step.error !== undefined) this.#causes = (this.#causes ?? new Map()).set(error, step)
@@ -65,7 +71,7 @@ export class RunFailures {
     const refused = calls.filter(({ failure, stored }) => failure || stored?.failedAt !== undefined)
     if (refused[0] === undefined) return undefined
     const { failure, stored } = refused[0]
-    const thrown = failure ? failure.thrown : this.#run.mode.restoreError(stored?.thrown ?? '{}')
+    const thrown = failure ? failure.thrown : this.errorOf(stored)
     const repeats = refused.flatMap(({ stored }) => stored?.order ?? [])
     return { thrown, verdict: { repeats, isFinal: this.isMisuse(thrown), isFromStep: true } }
   }
@@ -84,7 +90,7 @@ export class RunFailures {
     }
   }
 
-  /** Whether the error is the failure of a step in `addedSteps`, which runs in a replay. */
+  /** Whether the error is the failure of an inserted step, which runs in a replay. */
   isFromInserted(error: unknown): boolean {
     return this.#causesOf(error).some(cause => cause !== 'misuse' && cause.after === undefined)
   }

@@ -4,7 +4,6 @@
 import { KafkaError } from '../../errors.ts'
 import type { ErrorFields } from '../errors/thrown.ts'
 import type { StepFormat } from '../store/step-format.ts'
-import { shortened } from './short-errors.ts'
 
 /** The fields that replace those of the plain failure. Throws if the serializer fails. */
 export function serializedFailure(
@@ -12,13 +11,10 @@ export function serializedFailure(
   job: string,
   fields: ErrorFields,
   plain: string | undefined,
-  replay?: 'exact',
 ): { readonly error: string; readonly stack: undefined; readonly thrown: string | undefined } {
   const error = `${fields.name}: (hidden by the queue option steps)`
   if (plain === undefined) return { error, stack: undefined, thrown: undefined }
-  let thrown = format.encodeThrown(plain, job)
-  // In an exact job, a replay must get the same error as this run.
-  if (replay === undefined) thrown ??= format.encodeThrown(shortened(fields), job)
+  const thrown = format.encodeThrown(plain, job)
   if (thrown !== undefined) return { error, stack: undefined, thrown }
   throw new KafkaError('MESSAGE_TOO_LARGE', `the serialized error of job ${job} is too large`)
 }

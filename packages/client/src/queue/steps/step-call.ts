@@ -14,6 +14,7 @@ import type { Run } from './run-parts.ts'
 import { readerOf } from './signal-readers.ts'
 import { callStep, type Running, stepError } from './step-function.ts'
 import type { StepRequest } from './step-host.ts'
+import { storeError } from './stored-errors.ts'
 
 export type Work = (context: StepContext) => unknown
 
@@ -34,16 +35,16 @@ export class StepCall implements Call {
   /** 0 until it has started. */
   #attempt = 0
   #isSettled = false
-  #isRunning = false
   /** The asynchronous context of the call, if it starts later. */
   #scope: AsyncResource | undefined
   /** The slot of a limiter that it must not start without. */
   #slot: Promise<unknown> | undefined
   #backOffTimer: Timer | undefined
+  /** Set while its function is running. */
   #controller: AbortController | undefined
-  /** Its latest try, and what its function has returned. Both are dropped with its answer. */
+  /** Its latest try, which is dropped with its answer. */
   #task: Promise<void> | undefined
-  #result: { readonly value: unknown } | undefined
+  #hasReturned = false
   #failure: { readonly thrown: unknown } | undefined
   #checked: Promise<unknown> | undefined
   #begun: Promise<void> | undefined
@@ -86,31 +87,26 @@ export class StepCall implements Call {
 
   /** Whether its function is running. */
   get isRunning(): boolean {
-    return this.#isRunning
-  }
-
-  /** Whether its function is running, and has a signal. */
-  get isAbortable(): boolean {
     return this.#controller !== undefined
   }
 
-  /** Calls `use` with what its function has returned, if anything, once that has ended. */
-  afterTry<T>(use: (result: { readonly value: unknown } | undefined) => T): Promise<T> {
-    return Promise.resolve(this.#task).then(() => use(this.#result))
+  /** Settles when the latest call of its function has ended. */
+  get tried(): Promise<void> {
+    return Promise.resolve(this.#task)
   }
 
   /** Call if the handler has returned without awaiting it. Its function may still be running. */
   reportIfFailed(): void {
     const { host, unobserved } = this.#run
-    const report = (result: unknown): void => {
-      if (result || this.#stored?.endedAt !== undefined || !unobserved.has(this)) return
+    const report = (): void => {
+      if (this.#hasReturned || this.#stored?.endedAt !== undefined || !unobserved.has(this)) return
       const own = this.#failure && errorText(errorFields(this.#failure.thrown))
       const error = own ?? this.#stored?.error
       const { warn = text => warnOnce('KLAMM_STEP_IGNORED', text) } = host
       if (error === undefined) return
       warn(`the step ${this.name} lacks an await, so its job has ignored its error: ${error}`)
     }
-    this.afterTry(report).catch(() => report(undefined))
+    this.tried.then(report, report)
   }
 
   /** Call with its row when it begins, and with its end. */
@@ -171,8 +167,7 @@ export class StepCall implements Call {
 
   reject(error: unknown): void {
     if (!this.#run.machine.failed(this)) return
-    this.#isSettled = true
-    this.#run.mode.observe({ type: 'rejecting', call: this, error })
+    this.#settled()
     this.answer.reject(error)
   }
 
@@ -187,20 +182,24 @@ export class StepCall implements Call {
     this.#backOffTimer?.cancel()
   }
 
-  #resolve(value: unknown): void {
-    const { machine, mode } = this.#run
-    if (!machine.answers(this.isInner)) return void machine.ignored()
+  #settled(): void {
     this.#isSettled = true
-    this.#task = this.#result = undefined
-    mode.observe({ type: 'resolving', call: this })
+    if (!this.isInner) this.#run.places.isAtStep = true
+  }
+
+  #resolve(value: unknown): void {
+    const { machine } = this.#run
+    if (!machine.answers(this.isInner)) return void machine.ignored()
+    this.#settled()
+    this.#task = undefined
     this.answer.resolve(value)
   }
 
   async #read(step: JobStep): Promise<void> {
-    const { host, machine, mode } = this.#run
+    const { host, machine, failures } = this.#run
     const { request } = this
     try {
-      if (step.failedAt !== undefined) throw mode.errorOf(this, step)
+      if (step.failedAt !== undefined) throw failures.errorOf(step)
       const queue = request.kind === 'invoke' ? request.queue : undefined
       const value = await resultOf(request, host.read(step.name, queue))
       const namesEvent = 'events' in request && value !== undefined
@@ -208,7 +207,7 @@ export class StepCall implements Call {
       if (request.kind === 'event') await readerOf(request)?.(received)
       this.#resolve(received)
     } catch (error) {
-      this.#run.failures.thrown(error, step)
+      failures.thrown(error, step)
       // The handler may try the step again, but a child's end stays what it is.
       if (step.failedAt === undefined) machine.replay.putBack(step)
       this.reject(error)
@@ -247,37 +246,34 @@ export class StepCall implements Call {
 
   #rejectAsInvalid(error: unknown): void {
     if (this.#failure !== undefined) return
-    const isMisuse = (error as { code?: string })?.code !== 'ERR_UNSUPPORTED_VERSION'
     this.#failure = { thrown: error }
-    this.reject(isMisuse ? this.#run.failures.misuse(error) : error)
+    this.reject(this.#run.failures.misuse(error))
   }
 
   async #try(): Promise<void> {
-    const { host, clock, machine, mode } = this.#run
+    const { host, clock, machine, places } = this.#run
     const [request, work, attempt] = [this.request, this.#work, this.#attempt]
     if (machine.aborted !== undefined) return this.reject(machine.aborted.reason)
     if (request.kind !== 'run' || work === undefined || machine.parks(this)) return
     const { name, options } = request
-    const { alwaysPassesContext, replay } = this.#run.history
-    const hasContext = options || alwaysPassesContext || (work.length > 0 && replay === 'exact')
     const isRetry = this.#isRetry || attempt > 1
     const owner = this.#run
     const settings = { owner, runKey: owner.key, name, attempt, isRetry, options, clock }
     try {
       if (options?.undo !== undefined) await this.#registerUndo()
       await host.trace(name, async () => {
-        mode.observe({ type: 'entered', call: this })
-        this.#controller = hasContext ? new AbortController() : undefined
-        this.#isRunning = true
+        let value: unknown
+        places.runningFunctions += 1
+        this.#controller = new AbortController()
         try {
-          this.#result = { value: await callStep(work, settings, this.#controller) }
+          value = await callStep(work, settings, this.#controller)
+          this.#hasReturned = true
         } finally {
           this.#controller = undefined
-          this.#isRunning = false
-          mode.observe({ type: 'left', call: this })
+          places.runningFunctions -= 1
         }
         try {
-          await host.save(name, this.#result.value)
+          await host.save(name, value)
         } catch (error) {
           // If a value cannot be stored, a retry would only repeat the effects of the step.
           const { code } = Object(error)
@@ -299,7 +295,7 @@ export class StepCall implements Call {
   }
 
   async #fail(thrown: unknown): Promise<void> {
-    const { host, machine, mode, failures } = this.#run
+    const { host, machine, history, failures } = this.#run
     // The abort may be why it has failed, and another run of the handler will not have that.
     if (machine.aborted !== undefined) return this.reject(thrown)
     const attempts = this.request.kind === 'run' ? this.request.options?.attempts : undefined
@@ -310,7 +306,7 @@ export class StepCall implements Call {
     try {
       const delayMs = await host.fail(this.name, {
         error: errorText(fields),
-        thrown: mode.storeError(thrown),
+        thrown: storeError(thrown, host.errors, history.isUnmarked),
         fields,
         isFinal: isLasting || attempts !== undefined,
         isRetried,

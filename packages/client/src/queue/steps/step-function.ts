@@ -63,19 +63,16 @@ export function stepError(message: string, code = 'ERR_INVALID_ARGUMENT'): Error
   return Object.assign(new Error(message), { code })
 }
 
-/** `controller` is for the signal of a step with options. */
 export async function callStep(
   work: (context: StepContext) => unknown,
   { owner, runKey, name, attempt, isRetry, options, clock }: StepSettings,
-  controller: AbortController | undefined,
+  controller: AbortController,
 ): Promise<unknown> {
   const step: Running = { name, isRetry, owner, runKey }
   const timeoutMs = options?.timeout
   let timer: ReturnType<Clock['setTimer']> | undefined
   runningCount += 1
   try {
-    // A function that is passed without options may have optional parameters of its own.
-    if (controller === undefined) return await running.run(step, work as () => unknown)
     return await new Promise((resolve, reject) => {
       if (timeoutMs !== undefined) {
         timer = clock.setTimer(timeoutMs, () => {

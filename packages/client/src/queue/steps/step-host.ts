@@ -4,17 +4,14 @@
 import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepStart, StepUndo } from '@klamm/protocol/jobs'
 import type { ErrorFields } from '../errors/thrown.ts'
-import type { ReplaySwitches } from '../options/replay-options.ts'
 import type { WritePlace } from '../output/write-place.ts'
 import type { QueueReference, StepOptions, Steps } from '../types/flow-types.ts'
 import type { ErrorList, ReplayOptions } from '../types/replay-types.ts'
 import type { Job } from '../types/types.ts'
 
 /** The arguments are the user's, and not validated yet. */
-export type StepRequest = StepStart & {
-  /** See `WritePlace.turn`. */
-  readonly turn?: number | undefined
-} & (
+export type StepRequest = StepStart &
+  (
     | { readonly kind: 'run'; readonly options: StepOptions | undefined }
     | { readonly kind: 'sleep'; readonly ms: number }
     | { readonly kind: 'sleep'; readonly time: Date | number }
@@ -36,21 +33,14 @@ export type StepRequest = StepStart & {
   )
 
 /** What a handler starts with. */
-export interface StepHistory extends ReplaySwitches {
-  /** The mode of the job's first step, or else that of its worker. */
-  readonly replay?: ReplayOptions['replay']
+export interface StepHistory {
+  /** See docs/internals/design/steps.md#unmarked-jobs. */
+  readonly isUnmarked?: boolean
   readonly removedSteps?: ReplayOptions['removedSteps']
-  readonly addedSteps?: ReplayOptions['addedSteps']
-  /** See the table in `defaults.ts`. */
-  readonly holdsProgrammingErrors?: boolean | undefined
-  readonly alwaysPassesContext?: boolean | undefined
-  readonly holdsRenamedSteps?: boolean | undefined
-  readonly holdsChangedWaits?: boolean | undefined
   /** Without their values. */
   readonly steps: readonly JobStep[]
   /** See `ClaimedJob`. */
   readonly interrupted?: readonly string[] | undefined
-  readonly passed?: number | undefined
   /** How long a handler that seems to wait may be busy with something else. */
   readonly patienceMs: number
   /** Set if this run undoes the job. */
@@ -79,8 +69,6 @@ export interface Verdict {
   readonly isFinal: boolean
   /** The error comes from a call of `step`. */
   readonly isFromStep?: boolean | undefined
-  /** See `ClaimedJob.passed`. */
-  readonly passed?: number | undefined
 }
 
 /** The methods of a job, as the `step` object of the handler calls them. */
@@ -124,7 +112,7 @@ export interface StepHost {
   release(): void
   /** Like `release`, but the job waits for another worker, or for `wake`. */
   hold(hold: StepHold): void
-  /** Names the step or undo that a failure of an exact run would now leave unreached, if any. */
+  /** Names the step or undo that a failure of the run would now leave unreached, if any. */
   setUnreached(step: string | undefined): void
   /** Moves the job's timeout, also back. */
   extendTimeout(ms: number): void

@@ -74,11 +74,9 @@ function checkWait(name: string, ms: unknown): void {
   if (!(typeof ms === 'number' && ms < 0 && Number.isFinite(ms))) checkDuration(name, ms)
 }
 
-/** A store that does not number ends refuses the fields that came with that. */
 export function timedWaitOf(
   request: Extract<StepRequest, { kind: 'sleep' | 'event' }>,
   nowMs: number,
-  numbersSteps: boolean,
 ): StepWait {
   const { name } = request
   const whole = (ms: number): number => Math.max(0, Math.ceil(ms))
@@ -89,8 +87,7 @@ export function timedWaitOf(
   }
   if ('ms' in request) return { kind: 'sleep', name, ms: whole(request.ms) }
   const until = whole(fromFakeDate(Number(request.time), nowMs))
-  if (numbersSteps) return { kind: 'sleep', name, ms: 0, until }
-  return { kind: 'sleep', name, ms: whole(until - nowMs) }
+  return { kind: 'sleep', name, ms: 0, until }
 }
 
 /** The delay of a `RetryAfterError`, from now. */

@@ -4,7 +4,7 @@
 
 import type { Timer } from '@klamm/base/env'
 import type { JobStep } from '@klamm/protocol/jobs'
-import type { Effect } from './core/run-machine.ts'
+import type { Effect, Missing } from './core/run-machine.ts'
 import { RunDeadline, timeoutMarginMs } from './run-deadline.ts'
 import type { Run } from './run-parts.ts'
 import type { StepCall } from './step-call.ts'
@@ -15,6 +15,10 @@ const lingerMs = 50
 const replayMsPerStep = 0.1
 /** How long the running steps of a handler that has thrown get to end and be stored. */
 const drainMs = 30_000
+/** How long a blocked replay keeps its slot, beyond the time that earlier runs have needed. */
+const holdAfterMs = 1_000
+/** Bounds what the first run's `gapMs` adds to that. A slower handler wakes its job. */
+const maxGapMs = 60_000
 
 export class StepTurns {
   readonly deadline: RunDeadline
@@ -102,14 +106,13 @@ export class StepTurns {
 
   /** Answers only the steps inside running ones, until those have ended or time is up. */
   drain(): Promise<void> {
-    const { host, clock, machine, mode } = this.#run
+    const { host, clock, machine } = this.#run
     machine.drain()
     this.#turn?.cancel()
     this.#endPause()
     for (const call of machine.waiting) if (!call.isInner) call.cancelBackOff()
     if ([...machine.waiting].some(({ isInner, kind }) => isInner && kind !== 'run')) host.watch()
     this.next()
-    mode.observe({ type: 'draining' })
     return new Promise(resolve => {
       this.#pause = clock.setTimer(this.deadline.within(drainMs), resolve)
       this.#onDrained = resolve
@@ -122,33 +125,43 @@ export class StepTurns {
     this.#pause?.cancel()
   }
 
-  /** For a blocked run: takes a turn at `dueMs`. Returns false if that time has come. */
-  waitsUntil(dueMs: number, stopsTimeout: boolean): boolean {
-    const nowMs = this.#run.clock.monotonicMs()
-    if (dueMs <= nowMs) return false
-    if (stopsTimeout) this.deadline.stop(nowMs, dueMs - nowMs)
-    this.#pauseFor(Math.ceil(dueMs - nowMs), () => this.next())
-    return true
+  /** The replay has been unable to continue without this step since `sinceMs`. */
+  #blocked({ name, gapMs = 0 }: Missing, sinceMs: number): void {
+    const { clock, machine, history, undo } = this.#run
+    const nowMs = clock.monotonicMs()
+    const waitMs = holdAfterMs + Math.min(2 * gapMs, maxGapMs) + history.patienceMs
+    const leftMs = sinceMs + waitMs - nowMs
+    if (leftMs > 0) {
+      this.deadline.stop(nowMs, leftMs)
+      this.#pauseFor(Math.ceil(leftMs), () => this.next())
+      return
+    }
+    if (this.#waitsForSlot(name)) return
+    const hold = machine.timedOut()
+    if (hold === undefined && !machine.isBusy) this.#run.skipped()
+    if (hold === undefined) return
+    if (undo?.isHopeless) undo.endReplay()
+    else this.#run.hold(hold)
   }
 
   /**
    * For a run that has been blocked for too long. Returns true if work is queued in a limiter:
    * that may begin the step, which therefore does not count as missing.
    */
-  waitsForSlot(missing: string): boolean {
+  #waitsForSlot(missing: string): boolean {
     const { slots, machine } = this.#run
     if (!slots?.hasQueued) return false
     // The end of that work causes a turn.
     if (machine.isBusy) return true
     // Its own slots are not returned before the step begins, so mere waiting could be a deadlock.
     if (!slots.hasSlot) this.unblocked()
-    else if (slots.isBehindOthers) this.#run.rerun('suspended', missing, this.nextPatienceMs)
+    else if (slots.isBehindOthers) this.#run.rerun(missing, this.nextPatienceMs)
     else slots.replayQueued()
     return true
   }
 
   /** Nothing is left but waits. They do not prove that the handler is awaiting one of them. */
-  suspendSoon(): void {
+  #suspendSoon(): void {
     const { machine, history } = this.#run
     const [{ position }, { patienceMs }] = [machine.replay, history]
     const replayMs = position * replayMsPerStep
@@ -167,10 +180,10 @@ export class StepTurns {
   }
 
   readonly #onTurn = (): void => {
-    const { host, machine, mode } = this.#run
+    const { host, machine, places } = this.#run
     this.#turn = undefined
     this.#isReacting = false
-    mode.observe({ type: 'turn' })
+    places.isAtStep = false
     const effect = machine.turn()
     this.#apply(effect)
     if (!this.#isWatchDue || effect.type === 'deliver' || machine.phase !== 'running') return
@@ -187,9 +200,9 @@ export class StepTurns {
       const sinceMs = this.#blockedAtMs ?? this.#run.clock.monotonicMs()
       this.#endPause()
       this.#blockedAtMs = sinceMs
-      this.#run.mode.blocked(effect.missing, sinceMs)
+      this.#blocked(effect.missing, sinceMs)
     } else if (effect.type === 'busy') this.#endPause()
-    else if (effect.type === 'idle') this.suspendSoon()
+    else if (effect.type === 'idle') this.#suspendSoon()
     else if (effect.type === 'abandon') this.#run.suspend()
     else if (effect.type === 'release') this.#run.release()
     else if (effect.type === 'complete') this.#onComplete?.()

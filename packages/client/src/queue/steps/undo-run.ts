@@ -7,8 +7,6 @@ import type { StepUndo } from '@klamm/protocol/jobs'
 import { errorFields, errorText } from '../errors/thrown.ts'
 import { matcherOf } from '../options/replay-options.ts'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
-import { awaitJobHandler } from './await-handler.ts'
-import { sourceOf } from './core/failed-runs.ts'
 import type { Run } from './run-parts.ts'
 import { callStep, runningStep } from './step-function.ts'
 import type { StepRequest } from './step-host.ts'
@@ -31,15 +29,21 @@ export class UndoRun {
   }
 
   /** Whether the handler has thrown an error that is not the stored failure of a step. */
-  get hasThrownOutsideSteps(): boolean {
+  get #hasThrownOutsideSteps(): boolean {
     return this.#thrown !== undefined && !this.#run.failures.isFromStep(this.#thrown.cause)
   }
 
-  /** Whether the missing undo has followed a failure that a later attempt may have got past. */
-  get mayBeUnreachable(): boolean {
+  /**
+   * Whether a blocked replay ends, because waiting would not help. The undos that were found then
+   * run, and the missing one fails its attempt.
+   */
+  get isHopeless(): boolean {
     const { history, machine } = this.#run
-    const { missingUndo } = machine
-    return history.steps.some(({ name, mayMove }) => mayMove && name === missingUndo)
+    const { missingUndo = '' } = machine
+    if (this.#hasThrownOutsideSteps || matcherOf(history.removedSteps)?.(missingUndo)) return true
+    // It has followed a failure that a later attempt may have got past.
+    const mayMove = history.steps.some(({ name, mayMove }) => mayMove && name === missingUndo)
+    return mayMove && !machine.replay.missing
   }
 
   found(request: StepRequest): void {
@@ -61,18 +65,13 @@ export class UndoRun {
       this.#controller?.abort(signal.reason)
     })
     if (!machine.isUndoing) {
-      void awaitJobHandler(
-        new Promise(resolve => resolve(handler())),
+      void new Promise(resolve => resolve(handler())).then(
         () => this.#finished(undefined),
         cause => this.#finished({ cause }),
       )
       await this.#replayed.promise
     }
-    try {
-      for (const undo of history.undo ?? []) await this.#undo(undo, signal)
-    } finally {
-      if (this.#found.size > 0) await this.#run.mode.afterUndos?.()
-    }
+    for (const undo of history.undo ?? []) await this.#undo(undo, signal)
   }
 
   /** A branch that the handler has left behind may still come to an undo. */
@@ -84,18 +83,6 @@ export class UndoRun {
     else turns.next()
   }
 
-  /** Whether a missing undo holds the job, in place of failing for good. */
-  #isHeldFor(name: string): boolean {
-    const { history, machine } = this.#run
-    if (history.replay !== 'exact') return false
-    if (history.holdsProgrammingErrors) return true
-    if (matcherOf(history.removedSteps)?.(name)) return false
-    const error = this.hasThrownOutsideSteps ? errorFields(this.#thrown?.cause) : undefined
-    const isOwn = error && !error.properties.isFromSchema && sourceOf(error.name) === 'application'
-    if (isOwn && !history.holdFailedReplays) return false
-    return !this.mayBeUnreachable || machine.unreached !== undefined
-  }
-
   async #undo({ name, rank, attempt }: StepUndo, signal: AbortSignal): Promise<void> {
     const { host, clock, machine } = this.#run
     const options = this.#found.get(name)
@@ -104,19 +91,19 @@ export class UndoRun {
     signal.throwIfAborted()
     const undo = options?.undo
     if (typeof undo !== 'function') {
-      if (!this.#isHeldFor(name)) host.setUnreached(undefined)
       const added = machine.addedStep ? `, but the new step ${machine.addedStep}` : ''
       const problem = `a replay of the handler did not call the step ${name} with an undo${added}`
       const remedy = 'restore its code, or skip it with the retry option force'
-      const isCause = this.hasThrownOutsideSteps && !options && this.#isHeldFor(name)
+      const isCause = this.#hasThrownOutsideSteps && !options
       const cause = isCause ? `${errorText(errorFields(this.#thrown?.cause))}; ` : ''
       throw new Error(`${cause}${problem}; ${remedy}`, this.#thrown)
     }
     host.setUnreached(undefined)
     const work = (context: StepContext): unknown => undo(result, context)
     const settings = { owner: this, name: undoLabel(name), attempt, isRetry: false, options, clock }
-    this.#controller = new AbortController()
-    await host.trace(settings.name, () => callStep(work, settings, this.#controller))
+    const controller = new AbortController()
+    this.#controller = controller
+    await host.trace(settings.name, () => callStep(work, settings, controller))
     this.#controller = undefined
     await host.endUndo(name)
   }

@@ -43,7 +43,7 @@ export class TopicSubscriptions {
   /** Loads a module once, so that a broken one changes nothing for the instances that run. */
   async checkModule(module: URL | string, link: ThreadLink): Promise<void> {
     await using pool = new ThreadPool(module, this.#core.env.clock, () => {}, link)
-    await pool.start('exact')
+    await pool.start()
   }
 
   /** Call before each worker starts. */

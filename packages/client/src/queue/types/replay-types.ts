@@ -5,23 +5,14 @@ export type ErrorList = Readonly<Record<string, { readonly prototype: object }>>
 
 /** Options of `defineQueue`, `Queue.worker` and `checkHandler` for handlers with steps. */
 export interface ReplayOptions {
-  /**
-   * With `exact`, a replay waits for its stored steps, and the first run gets what a replay
-   * gets. A job keeps the mode of its first step. Needs `klamm.version` 7.
-   */
+  /** @internal It has no effect. */
   readonly replay?: 'exact' | undefined
   /**
-   * The steps that unfinished exact jobs have stored, but that the handler no longer calls. A job
+   * The steps that unfinished jobs have stored, but that the handler no longer calls. A job
    * with any other missing step is held. A RegExp matches names that were made in a loop.
    */
   readonly removedSteps?: readonly (string | RegExp)[] | undefined
-  /**
-   * The steps that the handler now calls before those that unfinished exact jobs have stored. Such
-   * a job runs them in its next replay. One that is being undone gets `undefined` instead.
-   * @deprecated Use `step.patched`, which leaves the past of a job as it was.
-   */
-  readonly addedSteps?: readonly (string | RegExp)[] | undefined
-  /** The classes that the error of a step keeps in an exact job, for `instanceof`. */
+  /** The classes that the error of a step keeps, for `instanceof`. */
   readonly errors?: ErrorList | undefined
 }
 
@@ -31,13 +22,13 @@ export interface JobHold {
    * - `missing`: the handler has not called this stored step. Keep the job's path with
    *   `step.patched`, or list a step that is gone in `removedSteps`.
    * - `added`: this new step keeps the handler from reaching an undo. Use `step.patched`.
-   * - `old_workers`: the job is exact, and needs a worker of 0.6.0 or later.
+   * - `old_workers`: only batch workers or share consumers are connected, which cannot replay.
    */
   readonly reason: 'missing' | 'added' | 'old_workers'
   /** Missing for `old_workers`. */
   readonly step?: string | undefined
   /** With `missing`: the first step that the handler waits for, and the job has not stored. */
   readonly newStep?: string | undefined
-  /** With `missing`: the replay has failed there with this error. Needs `klamm.version` 8. */
+  /** With `missing`: the replay has failed there with this error. */
   readonly error?: string | undefined
 }

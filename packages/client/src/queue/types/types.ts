@@ -363,21 +363,9 @@ export interface WorkerOptions {
    * its end. The handler's `finally` blocks then do not run. Default: true only with `defineQueue`.
    */
   readonly stopBetweenSteps?: boolean | undefined
-  /**
-   * For jobs without exact replay: after the undos, even the call of a finished step rejects, so
-   * that the handler's `finally` blocks always run, and its `catch` blocks too. Default: false.
-   * @deprecated Use `step.onRunEnd` in place of `finally`.
-   */
-  readonly rejectAfterUndo?: boolean | undefined
-  /**
-   * For jobs without exact replay: whether the handler continues after the undos, to reach its
-   * `finally` blocks. That repeats its code between later steps. Default: true, with a warning.
-   */
+  /** @internal It has no effect. */
   readonly continueAfterUndo?: boolean | undefined
-  /**
-   * Whether an exact job is held if its replay fails, instead of becoming a dead letter. Default:
-   * true with `defaults: '0.7'`; without it, only for the errors of JavaScript, schemas and Klamm.
-   */
+  /** @internal It has no effect. */
   readonly holdFailedReplays?: boolean | undefined
   /**
    * How long a completed job may wait to be stored together with other changes, up to 5 s. More

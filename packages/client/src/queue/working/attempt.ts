@@ -8,7 +8,6 @@ import {
   type JobRefusal,
   jobLimits,
 } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
 import { dependenciesOf } from '../adding/flows.ts'
@@ -27,9 +26,9 @@ import {
 } from '../errors/thrown.ts'
 import { JobReports } from '../output/job-reports.ts'
 import type { WritePlace } from '../output/write-place.ts'
-import { storeForParent } from '../steps/child-errors.ts'
+import { storeForParent, withCodeOnly } from '../steps/child-errors.ts'
+import { hasSteps } from '../steps/host/replay-inputs.ts'
 import { JobSteps } from '../steps/job-steps.ts'
-import { withCodeOnly } from '../steps/short-errors.ts'
 import type { JobMethods } from '../steps/step-host.ts'
 import { askedDelayMs } from '../steps/step-requests.ts'
 import type { Answer, HeldJob, Holder } from '../store/claim-session.ts'
@@ -114,10 +113,8 @@ export class Attempt<Data, Result> implements Holder {
     return this.#effects
   }
 
-  /** Undefined if the cluster cannot keep any. */
-  get validations(): JobValidations | undefined {
-    const { context, format } = this.#context.store
-    if (!context.level.has('validations') && !this.held.job.validations) return undefined
+  get validations(): JobValidations {
+    const { format } = this.#context.store
     this.#validations ??= new JobValidations(format.steps, this.held.job, async () => {
       this.saveValidations()
       await this.#writes
@@ -208,12 +205,7 @@ export class Attempt<Data, Result> implements Holder {
       const message = `job ${job.id} waits for a worker whose schema accepts it: ${end.error.message}`
       worker.warnings.postponed({ message })
     } else if (end.type !== 'suspended' && end.type !== 'closing') {
-      worker.warnings.failed(
-        job,
-        end.error,
-        answer === 'dead',
-        store.context.level.has('retryAfter'),
-      )
+      worker.warnings.failed(job, end.error, answer === 'dead', true)
       worker.events.emit('failed', [job, end.error])
     }
   }
@@ -310,13 +302,13 @@ export class Attempt<Data, Result> implements Holder {
     const { id, claim } = this.held.job
     this.#steps?.close()
     const isStopped = end.type === 'cancelled' && this.held.revoked === undefined
-    if (isStopped) this.#send({ claim, is: 'released', passed: this.#passed }, 0)
+    if (isStopped) this.#send({ claim, is: 'released' }, 0)
     else if (end.type === 'cancelled' || end.type === 'lockLost') this.onAnswer('stale')
     else if (end.type === 'closing' && end.delayMs !== undefined) {
       worker.warnings.postponed(end.error)
       const isUnknown = worker.handled?.names.has(this.held.job.name) === false
-      const lacks = isUnknown && store.context.level.has('declining') ? 'handler' : undefined
-      const held = store.context.level.has('exactReplay') ? this.#steps?.heldAt : undefined
+      const lacks = isUnknown ? 'handler' : undefined
+      const held = this.#steps?.heldAt
       const why = held === undefined ? ({ isUnstarted: true, lacks } as const) : { held }
       this.#send({ claim, is: 'released', delayMs: end.delayMs, ...why }, held?.step.length ?? 0)
     } else if (end.type === 'closing') this.#send({ claim, is: 'released' }, 0)
@@ -340,39 +332,31 @@ export class Attempt<Data, Result> implements Holder {
     }
   }
 
-  #fail(thrown: unknown, isFinal: boolean, hasAskedLevel = false): void {
+  #fail(thrown: unknown, isFinal: boolean): void {
     const fields = errorFields(thrown, this.#context.worker.replay.errors)
     const error = errorText(fields).slice(0, jobLimits.errorLength)
     const stack = stackText(fields)
     const { claim } = this.held.job
     const verdict = this.#steps?.verdict
-    const { level, core } = this.#context.store.context
+    const { core } = this.#context.store.context
     const schemaWaitMs = fields.properties.isFromSchema
       ? this.#context.worker.schemaWaitMs
       : undefined
-    if (schemaWaitMs !== undefined && !level.has('deploys') && !hasAskedLevel) {
-      // The known level is a few seconds behind an upgrade.
-      const fail = (): void => this.#fail(thrown, isFinal, true)
-      return void level.reaches(levels.deploys).then(fail, fail)
-    }
     const delayMs = askedDelayMs(fields, core.env.clock)
     const outcome = {
       thrown: undefined as string | undefined,
       error,
       stack,
       isFinal: isFinal || isUnrecoverable(fields) || verdict?.isFinal || undefined,
-      retryAfterMs: level.has('retryAfter')
-        ? (this.#steps?.retryDelayMs(delayMs) ?? delayMs)
-        : undefined,
-      schemaWaitMs: level.has('deploys') ? schemaWaitMs : undefined,
-      passed: this.#passed,
+      retryAfterMs: this.#steps?.retryDelayMs(delayMs) ?? delayMs,
+      schemaWaitMs,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }
     this.#isInvalid = outcome.schemaWaitMs !== undefined
     const mayDie = outcome.isFinal || this.held.job.isLastAttempt
     if ((mayDie || this.held.job.hasFailedReplay) && this.#holds(fields)) return
     if (verdict?.isFinal) Reflect.set(this.job ?? {}, 'isLastAttempt', true)
-    if (mayDie && level.has('replay')) {
+    if (mayDie) {
       outcome.thrown = storeForParent(
         this.#context.store.format.steps.serde
           ? withCodeOnly(fields)
@@ -382,20 +366,14 @@ export class Attempt<Data, Result> implements Holder {
     this.#send({ claim, is: 'failed', ...outcome }, JSON.stringify(outcome).length)
   }
 
-  get #passed(): number | undefined {
-    const { level } = this.#context.store.context
-    return level.has('deploys') ? this.#steps?.verdict?.passed : undefined
-  }
-
   /** Returns true if the job is held, because its replay has failed. */
   #holds(fields: ErrorFields): boolean {
-    const { store, worker } = this.#context
-    const { id, claim, replay } = this.held.job
-    const hold = this.#wasRefused ? undefined : (replay ? this.steps : this.#steps)?.holdFor(fields)
-    if (hold === undefined) return false
-    worker.warnings.postponed(heldError(id, hold))
+    const { id, claim } = this.held.job
+    const steps = hasSteps(this.held.job) ? this.steps : this.#steps
+    const held = this.#wasRefused ? undefined : steps?.holdFor(fields)
+    if (held === undefined) return false
+    this.#context.worker.warnings.postponed(heldError(id, held))
     Reflect.set(this.job ?? {}, 'isLastAttempt', false)
-    const held = store.context.level.has('deploys') ? hold : { ...hold, error: undefined }
     this.#send({ claim, is: 'released', delayMs: heldDelayMs, held }, JSON.stringify(held).length)
     return true
   }

@@ -57,8 +57,8 @@ export class ClaimSource<Data, Result> implements JobSource {
       id: workerIdOn(id, env.localBrokerId?.(), env.brokerOwnerId?.()),
       label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
       version: store.context.version,
-      build: () => (store.context.level.has('declining') ? worker.handled?.build : undefined),
-      since: () => (!worker.batching && store.context.level.has('exactReplay') ? since : undefined),
+      build: () => worker.handled?.build,
+      since: () => (worker.batching ? undefined : since),
       maxSuspicion: () => this.#slots.suspects.maxSuspicion,
       onJobs: jobs => {
         worker.onReady()
@@ -68,16 +68,12 @@ export class ClaimSource<Data, Result> implements JobSource {
         }
         this.#slots.add(jobs)
       },
-      canUndo: () => worker.batching === undefined && store.context.level.has('undo'),
+      canUndo: () => worker.batching === undefined,
       wantsSkipped: () => worker.events.has('cancelled'),
       followers: () => this.#slots.followers,
-      completionDelayMs: () => {
-        if (!store.context.level.has('completionDelay')) return undefined
-        // A program may wait for this event before it adds its next job.
-        return (
-          worker.completionDelayMs ?? (worker.events.has('completed') ? undefined : outcomeWaitMs)
-        )
-      },
+      // A program may wait for this event before it adds its next job.
+      completionDelayMs: () =>
+        worker.completionDelayMs ?? (worker.events.has('completed') ? undefined : outcomeWaitMs),
       needsConfirmations: () =>
         worker.events.has('completed') ||
         worker.events.has('failed') ||

@@ -12,7 +12,7 @@ import type { AnyStore, StoreHost } from '../adding/store-host.ts'
 import { inMs } from '../common/durations.ts'
 import { lateInvokeMs, yearMs } from '../common/limits.ts'
 import { checkedDataOf } from '../definitions/definitions.ts'
-import { needsLevel, UnrecoverableError } from '../errors/errors.ts'
+import { UnrecoverableError } from '../errors/errors.ts'
 import { markOversize } from '../errors/thrown.ts'
 import { checkJobOptions, checkLabel, checkNames, jobOptionNames } from '../options/options.ts'
 import { warnOfSeconds } from '../options/unit-warnings.ts'
@@ -95,7 +95,6 @@ export class JobEffects implements EffectHost {
 
   enqueue(queue: QueueReference, name: string, data: unknown, options?: EnqueueOptions): void {
     if (this.#isLate('enqueue')) return
-    if (!this.#store.context.level.has('enqueue')) throw needsLevel('enqueue', 'enqueue')
     checkLabel('the name of a job', name)
     const opts = inMs<typeof options>(options)
     if (opts !== undefined) {

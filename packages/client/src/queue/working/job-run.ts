@@ -6,8 +6,6 @@ import { KafkaError } from '../../errors.ts'
 import { abortGraceMs, undoableGraceMs } from '../common/limits.ts'
 import { type RunLink, runLink } from '../definitions/definitions.ts'
 import { asError } from '../errors/thrown.ts'
-import { awaitJobHandler } from '../steps/await-handler.ts'
-import type { ErrorClasses } from '../steps/handler-steps.ts'
 import { HandlerSteps } from '../steps/handler-steps.ts'
 import type { AttemptSteps, JobMethods } from '../steps/step-host.ts'
 import type { Steps } from '../types/flow-types.ts'
@@ -47,7 +45,7 @@ export interface RunSettings {
   readonly canDelay?: boolean
   /** Whether this run undoes the job. */
   readonly undoes?: boolean
-  readonly hasExactSteps?: boolean
+  readonly hasSteps?: boolean
   isUndoableRunning?(): boolean
 }
 
@@ -118,8 +116,6 @@ export class JobRun<Data, Result> implements RunLink {
   /** Whether the worker is closing, and the listener of a handler in a thread for that. */
   isStopping = false
   onStopping: (() => void) | undefined
-  /** Replaces the classes of errors that this thread knows. */
-  errorClasses: ErrorClasses | undefined
   onEnded: RunLink['onEnded']
   readonly #context: LazyContext
   readonly #settings: RunSettings
@@ -129,7 +125,6 @@ export class JobRun<Data, Result> implements RunLink {
   /** The timeout, and after an abort the grace period. */
   #timer: Timer | undefined
   #startedAtMs: number | undefined
-  #runner: object | undefined
   /** Undefined until a handler in this thread uses its `step` object. */
   #handlerSteps: HandlerSteps | undefined
   #handlerEffects: HandlerEffects | undefined
@@ -174,10 +169,8 @@ export class JobRun<Data, Result> implements RunLink {
   start(runner: Runner<Data, Result>): void {
     if (this.#state !== 'new') return
     this.#state = 'running'
-    this.#runner = runner
     try {
-      void awaitJobHandler<Result>(
-        inOwnResource(() => runner(this)),
+      void Promise.resolve(inOwnResource(() => runner(this))).then(
         result => {
           const end = (): void => this.#end({ type: 'returned', result })
           if (this.#handlerSteps === undefined) return end()
@@ -197,7 +190,7 @@ export class JobRun<Data, Result> implements RunLink {
     if (this.#settings.undoes !== true) {
       const handled = handler(job, context)
       // Its stored steps are missing also if the handler never reads `step`.
-      if (!this.#settings.hasExactSteps || this.#handlerSteps !== undefined) return handled
+      if (!this.#settings.hasSteps || this.#handlerSteps !== undefined) return handled
       return Promise.resolve(handled).then(result => {
         this.#openSteps()
         return result
@@ -289,8 +282,7 @@ export class JobRun<Data, Result> implements RunLink {
     if (this.#handlerSteps !== undefined) return this.#handlerSteps
     const { clock } = this.#settings
     const startedAtMs = this.#startedAtMs ?? clock.monotonicMs()
-    const code = { handler: this.#runner ?? this, jobName: this.job.name, jobId: this.job.id }
-    const steps = new HandlerSteps(this.steps, clock, startedAtMs, code, this.errorClasses)
+    const steps = new HandlerSteps(this.steps, clock, startedAtMs)
     this.#handlerSteps = steps
     if (this.isStopping) steps.stop()
     // The job is not suspended while the handler awaits one of its methods.

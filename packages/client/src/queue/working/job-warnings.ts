@@ -35,7 +35,7 @@ export class JobWarnings {
     hasRetryAfter = false,
   ): void {
     if (!hasRetryAfter && !isDead && retryAfterMs(errorFields(error), () => 0) !== undefined) {
-      const needs = 'the delay of a RetryAfterError needs a job store and klamm.version 7'
+      const needs = 'the delay of a RetryAfterError needs a job store'
       this.postponed({ message: `${needs}; job ${id} is retried after its ordinary back-off` })
     }
     if (this.#hasListener()) return

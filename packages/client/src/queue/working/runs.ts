@@ -7,6 +7,7 @@ import { heldDelayMs } from '../common/limits.ts'
 import { type BatchLink, runLink } from '../definitions/definitions.ts'
 import { cancelledError, heldError, lockLostError, workerClosedError } from '../errors/errors.ts'
 import { asError } from '../errors/thrown.ts'
+import { hasSteps } from '../steps/host/replay-inputs.ts'
 import type { JobSteps } from '../steps/job-steps.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { bytesOf } from '../store/job-format.ts'
@@ -15,9 +16,6 @@ import type { Attempt, AttemptContext } from './attempt.ts'
 import { MissingResult } from './job-result.ts'
 import { JobRun, type RunEnd, type Runner } from './job-run.ts'
 import type { Batching } from './job-source.ts'
-
-/** The delay of a job that needs a higher `klamm.version`. */
-const levelDelayMs = 15_000
 
 export interface PreparedRun<Data, Result> {
   readonly run: JobRun<Data, Result>
@@ -45,12 +43,7 @@ export function singleRun<Data, Result>(
       suspend: () => run.suspend(),
       stop: () => abortFor(run, job.id, 'cancelled'),
       release: () => run.release(workerClosedError()),
-      postpone: reason => run.release(reason, levelDelayMs),
-      hold: held =>
-        run.release(
-          heldError(job.id, held),
-          store.context.level.has('enqueue') ? heldDelayMs : undefined,
-        ),
+      hold: held => run.release(heldError(job.id, held), heldDelayMs),
       extendTimeout: ms => run.extendTimeout(ms),
       fail: error => run.abort('failed', error),
     }
@@ -64,9 +57,9 @@ export function singleRun<Data, Result>(
     effects,
     hasState,
     validations: () => attempt.validations,
-    canDelay: store.context.level.has('enqueue'),
+    canDelay: true,
     undoes: attempt.held.job.undo !== undefined,
-    hasExactSteps: attempt.held.job.replay === 'exact',
+    hasSteps: hasSteps(attempt.held.job),
     isUndoableRunning: () => attempt.steps.isUndoableRunning,
   }
   let trace: Trace | undefined
@@ -174,7 +167,7 @@ function batchLink<Data, Result>(
         ends[i] ??= { type, error }
       },
       release(error, delayMs) {
-        if (context.level.has('enqueue')) ends[i] ??= { type: 'closing', error, delayMs }
+        ends[i] ??= { type: 'closing', error, delayMs }
       },
       withoutResult: error => new MissingResult(error),
     }),

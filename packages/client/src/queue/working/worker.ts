@@ -31,10 +31,9 @@ import { asError } from '../errors/thrown.ts'
 import { checkLabel, checkNames } from '../options/options.ts'
 import {
   checkReplayOptions,
+  idleWorkerOptionNames,
   type ReplayLink,
   replayLink,
-  replaySwitchesOf,
-  replaySwitchNames,
 } from '../options/replay-options.ts'
 import type { DurationIn } from '../types/duration-types.ts'
 import type { ReplayOptions } from '../types/replay-types.ts'
@@ -68,7 +67,7 @@ export const workerOptionNames = [
   'timeout',
   'name',
   'stopBetweenSteps',
-  ...replaySwitchNames,
+  ...idleWorkerOptionNames,
   'completionDelay',
 ]
 
@@ -113,8 +112,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
     if (name !== undefined) checkLabel('the name of a worker', name)
     checkReplayOptions(options)
-    const { replay, removedSteps, addedSteps, errors, completionDelay } = options
-    const switches = replaySwitchesOf(options)
+    const { removedSteps, errors, completionDelay } = options
     if (completionDelay !== undefined)
       checkInteger('completionDelay', completionDelay, 0, confirmationWaitMs)
     if (errors !== undefined && typeof handler !== 'function') {
@@ -132,8 +130,6 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       run.started()
       return run.call(handler as JobHandler<Data, Result>)
     }
-    // A replay looks for the names of steps in the handler's source.
-    runner.toString = () => `${handler}`
     this.#threads = threads
     this.#concurrency = this.#checked(concurrency)
     this.#core = core
@@ -150,7 +146,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       timeoutMs,
       stopsBetweenSteps: stopBetweenSteps,
       completionDelayMs: completionDelay,
-      replay: { replay, removedSteps, addedSteps, errors, ...switches, ...options[replayLink] },
+      replay: { removedSteps, errors, ...options[replayLink] },
       events,
       warnings: new JobWarnings(core, queueName, () => !!this.#listeners.get('failed')?.size),
       onError,
@@ -251,7 +247,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   /** @private Runs the worker, and resolves when the worker has stopped. */
   async [start](): Promise<void> {
     try {
-      this.#loading = this.#threads?.start(this.#parts.replay.replay)
+      this.#loading = this.#threads?.start()
       await this.#loading
       for (let source: JobSource | undefined; source !== this.#source && !this.#isClosing; ) {
         source = this.#source

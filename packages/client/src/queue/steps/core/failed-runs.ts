@@ -1,5 +1,5 @@
-// Decides whether a failure of an exact job is the job's own, or a fault of the code that replays
-// it. The latter holds the job where it would end (docs/internals/design/steps.md#failed-replays).
+// Decides whether a failure is the job's own, or a fault of the code that replays it.
+// The latter holds the job where it would end (docs/internals/design/steps.md#failed-replays).
 
 import { holdErrorLength, type StepHold } from '@klamm/protocol/job-holds'
 
@@ -13,12 +13,10 @@ export interface FailedRun {
    * - `unrecoverable`: the handler has asked for the job's end.
    * - `schema`: a schema or serializer has rejected a value that the job has stored.
    * - `programming`: one of `programmingErrors`, thrown outside steps.
-   * - `application`: another error that the application's code has thrown outside steps.
    */
-  readonly cause: 'unrecoverable' | 'schema' | 'programming' | 'application' | 'other'
-  readonly holdsProgrammingErrors: boolean
-  /** The worker's option. */
-  readonly holdFailedReplays: boolean | undefined
+  readonly cause: 'unrecoverable' | 'schema' | 'programming' | 'other'
+  /** See `StepHistory`. */
+  readonly isUnmarked: boolean
   readonly error: string
 }
 
@@ -32,20 +30,16 @@ const programmingErrors: readonly string[] = [
 
 /** For an error with this name that was thrown outside steps. */
 export function sourceOf(name: string): FailedRun['cause'] {
-  if (programmingErrors.includes(name)) return 'programming'
-  return name === 'KafkaError' ? 'other' : 'application'
+  return programmingErrors.includes(name) ? 'programming' : 'other'
 }
 
 /** Undefined if the failure may end the job. */
 export function holdOfFailure(run: FailedRun): StepHold | undefined {
   const { cause, undoes } = run
-  // A job that is being undone ends anyway, and only an operator may skip an undo.
-  if (cause === 'unrecoverable' && !undoes) return undefined
-  // A program of 0.6.0 ends its jobs that way. For an undo, `UndoRun` applies this rule.
-  const holdsAll = run.holdsProgrammingErrors || run.holdFailedReplays
-  if (cause === 'application' && !undoes && !holdsAll) return undefined
-  const isBug =
-    run.holdsProgrammingErrors && !undoes && (cause === 'programming' || cause === 'schema')
+  // A job that is being undone ends anyway, and only an operator may skip an undo. The replay of an
+  // unmarked job may have come to the error on a path that its earlier runs did not take.
+  if (cause === 'unrecoverable' && !undoes && !run.isUnmarked) return undefined
+  const isBug = !undoes && (cause === 'programming' || cause === 'schema')
   const step = run.unreached ?? (isBug ? run.lastStep : undefined)
   if (step === undefined) return undefined
   const error = run.error.replace(/\s+/g, ' ').slice(0, holdErrorLength).toWellFormed()

@@ -17,10 +17,6 @@ export function markerOf(patch: string): string {
   return `patch:${patch}`
 }
 
-export function isMarker(step: string): boolean {
-  return step.startsWith(markerOf(''))
-}
-
 export class Patches {
   /** The outermost steps that may have taken effect in an earlier run. */
   readonly #stored: ReadonlySet<string>

@@ -3,10 +3,6 @@
 
 import type { JobStep } from '@klamm/protocol/jobs'
 
-function hasTakenEffect({ kind, endedAt, error }: JobStep): boolean {
-  return error === undefined && (kind === 'invoke' || (kind === 'run' && endedAt !== undefined))
-}
-
 /** The steps for which `isFirst` holds, and all that began after the end of one of them. */
 function chainFrom(steps: readonly JobStep[], isFirst: (step: JobStep) => boolean): Set<JobStep> {
   const [chain, ends] = [new Set<JobStep>(), new Set<number | undefined>()]
@@ -35,10 +31,4 @@ export function besideFailures(steps: readonly JobStep[]): JobStep[] {
 export function followersOf(steps: readonly JobStep[], first: JobStep): Set<JobStep> {
   const movable = steps.filter(({ mayMove }) => mayMove)
   return chainFrom(movable, ({ after }) => after === first.after)
-}
-
-/** Whether a new call of this kind, between these two ends, may take the place of the step. */
-export function mayReplace(step: JobStep, kind: string, from: number, to: number): boolean {
-  const { after = Number.POSITIVE_INFINITY, order = Number.POSITIVE_INFINITY } = step
-  return step.kind === kind && hasTakenEffect(step) && order > from && after <= to
 }

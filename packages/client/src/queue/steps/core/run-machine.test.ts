@@ -37,17 +37,14 @@ function stepOf(text: string): JobStep {
 
 function machineOf(command: ScriptCommand): RunMachine<Call> {
   const removed = command.list('removed', [])
-  const added = command.list('added', [])
   const undo = command.list('undo', []).map(text => {
     const [name = '', rank] = text.split(':')
     return { name, rank: Number(rank), attempt: 1 }
   })
   return new RunMachine({
     steps: command.list('steps', []).map(stepOf),
-    isExact: !command.boolean('legacy'),
+    isUnmarked: command.boolean('unmarked'),
     isRemoved: name => removed.includes(name),
-    isAdded: name => added.includes(name),
-    holdsRenamedSteps: command.boolean('holds'),
     interrupted: command.list('interrupted', []),
     undo: undo.length > 0 ? undo : undefined,
   })
@@ -74,7 +71,6 @@ function input(machine: RunMachine<Call>, command: ScriptCommand): string | unde
     done: () => machine.workEnded(),
     stop: () => machine.stop(),
     abort: () => void machine.abort('cancelled'),
-    skip: () => machine.skipMissing(),
     return: () => machine.returned(),
     drain: () => machine.drain(),
     drop: () => machine.drop(),

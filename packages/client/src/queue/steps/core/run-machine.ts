@@ -6,8 +6,8 @@
 import { assert } from '@klamm/base/assert'
 import { holdErrorLength, type StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
-import { type Branch, isMarker, Patches, type PatchRules } from './patches.ts'
-import { besideFailures, followersOf, mayReplace } from './renamed-steps.ts'
+import { type Branch, Patches, type PatchRules } from './patches.ts'
+import { besideFailures, followersOf } from './renamed-steps.ts'
 import { hasEnded, StepReplay } from './step-replay.ts'
 
 export interface Call {
@@ -19,10 +19,9 @@ export interface Call {
 
 export interface RunSettings {
   readonly steps: readonly JobStep[]
-  readonly isExact: boolean
+  /** See `StepHistory`. */
+  readonly isUnmarked?: boolean | undefined
   readonly isRemoved?: ((name: string) => boolean) | undefined
-  readonly isAdded?: RunSettings['isRemoved']
-  readonly holdsRenamedSteps?: boolean | undefined
   /** See `ClaimedJob`. */
   readonly interrupted?: readonly string[] | undefined
   /** Set if this run undoes the job. */
@@ -53,18 +52,27 @@ export type Effect<C> =
 
 /**
  * What becomes of a call: it gets its stored end in a later turn, starts now, starts with a later
- * effect, or never gets an answer. With `insert`, an added step starts while the replay is behind.
+ * effect, or never gets an answer. With `insert`, an inserted step starts in a replay.
  */
 export type Admission = 'replay' | 'start' | 'insert' | 'defer' | 'ignore'
 
-/** The end of an added step in a job that is being undone, where nothing new may take effect. */
+/**
+ * Releases up to 0.9.0 have run the steps of their option `addedSteps` in the middle of a replay,
+ * and stored them without a place.
+ */
+function isInserted(stored: JobStep | undefined): boolean {
+  if (stored === undefined || (stored.after ?? stored.outer) !== undefined) return false
+  // A failure that a retry repeats has lost its place too.
+  return stored.kind !== 'run' || (stored.order ?? stored.retryAt) !== undefined
+}
+
+/** The end of an inserted step in a job that is being undone, where nothing new may take effect. */
 function skipped({ name, kind }: Call): JobStep {
   return { name, kind, startedAt: 0, order: Number.MAX_SAFE_INTEGER }
 }
 
 export class RunMachine<C extends Call> {
   readonly replay: StepReplay<C>
-  readonly #isExact: boolean
   #phase: Phase = 'running'
   #abort: { readonly reason: unknown } | undefined
   #hasReturned = false
@@ -74,7 +82,6 @@ export class RunMachine<C extends Call> {
   readonly #open = new Set<C>()
   readonly #waiting = new Set<C>()
   #deferred: C[] = []
-  #areStartsPaused = false
   /** Set once the worker is closing: the calls whose functions are left to the next worker. */
   #parked: C[] | undefined
   /** The running functions, and the other work that a suspension would cut short. */
@@ -83,9 +90,8 @@ export class RunMachine<C extends Call> {
   /** In a run that undoes the job: the rank of each undo that the handler has yet to pass. */
   readonly #undos: Map<string, number> | undefined
   readonly #isRemoved: RunSettings['isRemoved']
-  readonly #isAdded: RunSettings['isAdded']
   #hasInserted = false
-  /** Added functions with no stored step beside them. They may end the winning branch of a race. */
+  /** Inserted functions with no stored step beside them. They may end a race's winning branch. */
   #leading: Set<C> | undefined
   #isUndoing = false
   #addedStep: string | undefined
@@ -95,21 +101,19 @@ export class RunMachine<C extends Call> {
   #patches: Patches | undefined
   /** The names that the handler has called, and that are not in `#calls`. */
   #otherNames: Set<string> | undefined
-  #hasRenamed = false
-  #changedWait: StepHold | undefined
+  /** Set if the job is held whatever the handler does. */
+  #hold: StepHold | undefined
   /** The deferred calls that have no row, and the position of each. */
   #newCalls: Map<C, number> | undefined
 
   constructor(settings: RunSettings) {
-    const { steps, isExact, isRemoved, isAdded, undo } = settings
+    const { steps, isRemoved, undo } = settings
     this.#settings = settings
     this.replay = new StepReplay(steps, isRemoved)
-    this.#isExact = isExact
     this.#isRemoved = isRemoved
-    this.#isAdded = isAdded
     this.#undos = undo && new Map(undo.map(({ name, rank }) => [name, rank]))
     this.#isUndoing = undo !== undefined && this.missingUndo === undefined
-    if (isExact && settings.holdsRenamedSteps && undo === undefined)
+    if (undo === undefined)
       this.replay.expect(besideFailures(steps).filter(({ name }) => !isRemoved?.(name)))
   }
 
@@ -134,6 +138,11 @@ export class RunMachine<C extends Call> {
     return this.#isUndoing
   }
 
+  /** The handler's further calls get no answer. */
+  get isHeld(): boolean {
+    return this.#hold !== undefined
+  }
+
   get hasOpenCalls(): boolean {
     return this.#open.size > 0 || this.replay.hasReady
   }
@@ -152,7 +161,8 @@ export class RunMachine<C extends Call> {
 
   get missingUndo(): string | undefined {
     for (const name of this.#undos?.keys() ?? []) if (!this.#isRemoved?.(name)) return name
-    return undefined
+    // An unmarked job may need `removedSteps` for a step that its handler still calls.
+    return this.#settings.isUnmarked ? this.#undos?.keys().next().value : undefined
   }
 
   /** The first call that cannot start, and of which the store knows nothing. */
@@ -160,9 +170,9 @@ export class RunMachine<C extends Call> {
     return this.#addedStep
   }
 
-  /** The first stored step that an exact run has yet to replay. */
+  /** The first stored step that the run has yet to replay. */
   get unreached(): string | undefined {
-    return this.#isExact ? (this.#mismatched ?? this.replay.missing?.name) : undefined
+    return this.#mismatched ?? this.replay.missing?.name
   }
 
   /** The handler's call is refused, because this step has its name and another kind. */
@@ -171,19 +181,17 @@ export class RunMachine<C extends Call> {
     if (!this.#isRemoved?.(stored.name)) this.#mismatched ??= stored.name
   }
 
-  /** The handler's call gets no answer, and the stored wait stays missing, which holds the job. */
-  waitChanged(stored: JobStep, change: string): void {
-    const error = change.slice(0, holdErrorLength).toWellFormed()
-    this.#changedWait ??= { step: stored.name, reason: 'missing', error }
-    this.#hasRenamed = true
+  /** The handler must not get this stored step. It stays missing, which holds the job. */
+  holdAt(stored: JobStep, problem: string): void {
+    const error = problem.slice(0, holdErrorLength).toWellFormed()
+    this.#hold ??= { step: stored.name, reason: 'missing', error }
     this.replay.expect([stored])
-    this.ignored()
   }
 
   /** Whether the promise of such a call may settle now. */
   answers(isInner: boolean): boolean {
     if (this.#phase !== 'running') return this.#phase === 'draining' && isInner
-    return isInner || !this.#isExact || this.#abort === undefined
+    return isInner || this.#abort === undefined
   }
 
   /** Whether this call has an undo that is due. The handler may have repeated a failed call. */
@@ -197,10 +205,7 @@ export class RunMachine<C extends Call> {
     assert(this.answers(call.isInner), 'no step begins in a run that is over')
     assert(this.#abort === undefined, 'no step begins after an abort')
     assert(!this.#calls.has(call.name), 'a name has one call at a time')
-    const renamed = this.#settings.holdsRenamedSteps && !stored && this.replacedBy(call)
-    if (renamed) this.replay.expect([renamed])
-    this.#hasRenamed ||= !!renamed
-    const isAdded = !renamed && stored?.after === undefined && this.#isAdded?.(call.name) === true
+    const isAdded = !this.#settings.isUnmarked && isInserted(stored)
     if (this.#undos !== undefined && !this.#replaysForUndo(call, stored, isAdded)) return 'ignore'
     this.#calls.set(call.name, call)
     if (isAdded && call.kind === 'run' && !call.isInner && this.replay.isBetweenSteps)
@@ -211,33 +216,18 @@ export class RunMachine<C extends Call> {
     }
     assert(this.#undos === undefined, 'no step starts in a job that is being undone')
     this.#open.add(call)
-    const mustWait = this.#isExact
-      ? this.replay.missing !== undefined || this.hasDeferred
-      : this.#areStartsPaused && stored === undefined
+    const mustWait = this.replay.missing !== undefined || this.hasDeferred
     if (call.isInner || !mustWait) return 'start'
     if (isAdded && this.replay.missing !== undefined) {
       this.#hasInserted = true
       return 'insert'
     }
-    if (stored === undefined && this.#isExact) {
+    if (stored === undefined) {
       this.#addedStep ??= call.name
       this.#newCalls = (this.#newCalls ?? new Map()).set(call, this.replay.position)
     }
     this.#deferred.push(call)
     return 'defer'
-  }
-
-  /** For a new call in `addedSteps`: the finished step in `removedSteps` whose place it takes. */
-  replacedBy({ name, kind, isInner }: C): JobStep | undefined {
-    if (isInner || this.#undos !== undefined || !this.#isAdded?.(name)) return undefined
-    const { position, missing } = this.replay
-    return this.#settings.steps.find(
-      step =>
-        mayReplace(step, kind, position, missing?.after ?? Number.MAX_SAFE_INTEGER) &&
-        this.#isRemoved?.(step.name) &&
-        !isMarker(step.name) &&
-        !this.#calls.has(step.name),
-    )
   }
 
   /** The handler calls `step.patched`. A marker is a stored step whose end is never delivered. */
@@ -324,18 +314,6 @@ export class RunMachine<C extends Call> {
     return this.#parked?.splice(0) ?? []
   }
 
-  /** While starts are paused, the calls of steps that are not stored are deferred. */
-  pauseStarts(isPaused: boolean): void {
-    assert(!this.#isExact, 'only the stored steps decide when a step of an exact run starts')
-    this.#areStartsPaused = isPaused
-  }
-
-  /** Counts the steps as removed that hold the next end back. */
-  skipMissing(): void {
-    assert(!this.#isExact, 'an exact run skips only the steps that are declared as removed')
-    this.replay.skipMissing()
-  }
-
   /** Ends the replay for the undos, even if some are missing. */
   startUndoing(): void {
     assert(this.#undos !== undefined, 'only a run that undoes its job has undos')
@@ -345,7 +323,7 @@ export class RunMachine<C extends Call> {
   /** The handler has returned. If this returns false, wait for the effect `complete`. */
   returned(): boolean {
     this.#hasReturned = true
-    return !this.#isExact || this.#abort !== undefined || this.#missing === undefined
+    return this.#abort !== undefined || this.#missing === undefined
   }
 
   /** The job completes. Returns the calls to start all the same, as no other worker would. */
@@ -395,7 +373,7 @@ export class RunMachine<C extends Call> {
     }
     const isInserting = this.#hasInserted && (this.isBusy || this.#waiting.size > 0)
     const isBlocked = missing !== undefined && isAnswerDue && !isInserting
-    if (this.#parked?.length || (isBlocked && this.#isExact && this.isStopping)) {
+    if (this.#parked?.length || (isBlocked && this.isStopping)) {
       return { type: this.isBusy ? 'none' : 'release' }
     }
     if (isBlocked) return { type: 'blocked', missing }
@@ -408,13 +386,13 @@ export class RunMachine<C extends Call> {
   timedOut(): StepHold | undefined {
     const missing = this.#missing
     assert(missing !== undefined, 'only a blocked run times out')
-    assert(this.#waiting.size === 0 || this.#hasRenamed, 'a run that is held has started no wait')
+    assert(this.#waiting.size === 0 || this.isHeld, 'a run that is held has started no wait')
     if (this.isBusy) return undefined
-    if (this.#changedWait !== undefined) return this.#changedWait
+    if (this.#hold !== undefined) return this.#hold
     const newStep = this.#addedStep
     const stored = this.replay.missing
     // It may follow the step that is being retried, and no new step stands in its place.
-    if (stored?.mayMove && !this.#hasRenamed && !this.#hasStandIn(stored))
+    if (stored?.mayMove && !this.#hasStandIn(stored))
       return void this.replay.stopExpecting(followersOf(this.#settings.steps, stored))
     // If a stored step is missing too, the call need not be new: an abort can leave it unstored.
     if (newStep && this.replay.missing === undefined) return { step: newStep, reason: 'added' }
@@ -432,26 +410,25 @@ export class RunMachine<C extends Call> {
   #take(): readonly [JobStep, C] | undefined {
     const { replay } = this
     const placed = this.#leading?.size && replay.missing ? undefined : replay.take()
-    const next = placed ?? (this.#isExact ? replay.takeInserted() : undefined)
+    const next = placed ?? replay.takeInserted()
     if (next !== undefined) this.#leading?.delete(next[1])
     return next
   }
 
   get #missing(): Missing | undefined {
     const stored = this.replay.missing
-    if (stored !== undefined || !this.#isExact || this.#undos === undefined) return stored
+    if (stored !== undefined || this.#undos === undefined) return stored
     const name = this.missingUndo
     return name === undefined ? undefined : { name }
   }
 
   get #isAnswerDue(): boolean {
     if (this.#waiting.size > 0 || this.replay.hasReady || this.hasDeferred) return true
-    return this.#isExact && (this.#hasReturned || this.#hasIgnored)
+    return this.#hasReturned || this.#hasIgnored
   }
 
   #takeDeferred(): readonly C[] {
-    const isEarly = this.#isExact && (this.#abort ?? this.replay.missing) !== undefined
-    if (isEarly || this.#areStartsPaused) return []
+    if ((this.#abort ?? this.replay.missing) !== undefined) return []
     const calls = this.#deferred
     this.#deferred = []
     return calls.filter(call => this.#open.has(call))
@@ -462,7 +439,7 @@ export class RunMachine<C extends Call> {
     if (this.hasDueUndo(call, stored)) {
       this.#undos?.delete(call.name)
       this.#isUndoing ||= this.missingUndo === undefined
-    } else if (stored === undefined && !isAdded) this.#addedStep ??= call.name
+    } else if (stored === undefined) this.#addedStep ??= call.name
     if (!this.#isUndoing && (isAdded || hasEnded(stored))) return true
     this.ignored()
     return false

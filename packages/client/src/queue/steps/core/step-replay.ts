@@ -13,6 +13,12 @@ export function rankOf({ order, endedAt = 0, until = endedAt }: JobStep): number
   return order ?? Math.min(endedAt, until) - 2 ** 48
 }
 
+/** The step that has ended last, apart from failures. */
+export function lastEndOf(steps: Iterable<JobStep>): JobStep | undefined {
+  const ended = [...steps].filter(({ endedAt }) => endedAt !== undefined)
+  return ended.sort((a, b) => rankOf(b) - rankOf(a))[0]
+}
+
 /** The failures under a name come before its current step. */
 function byLastCall(a: JobStep, b: JobStep): number {
   const placeOf = ({ failedAt, order = 0 }: JobStep) => (failedAt === undefined ? 2 ** 31 : order)
@@ -78,14 +84,6 @@ export class StepReplay<Call> {
 
   get hasReady(): boolean {
     return this.#ready.length > 0
-  }
-
-  get ready(): JobStep[] {
-    return this.#ready.map(([step]) => step)
-  }
-
-  isStored(name: string): boolean {
-    return this.#stored.has(name)
   }
 
   /** What `begin` would return. */
@@ -159,11 +157,5 @@ export class StepReplay<Call> {
 
   stopExpecting(steps: Iterable<JobStep>): void {
     for (const step of steps) this.#begun.add(step)
-  }
-
-  /** Stops expecting the steps for which `take` has just held an end back. */
-  skipMissing(): void {
-    const { order = 0 } = this.#ready.at(-1)?.[0] ?? {}
-    while (order > (this.missing?.after ?? order)) this.#expected.pop()
   }
 }

@@ -19,34 +19,33 @@ export interface RunPlace {
   verdict: Verdict | undefined
 }
 
+/** See docs/internals/design/steps.md#unmarked-jobs. */
+export function isUnmarked({ replay, steps }: Job): boolean {
+  return replay === undefined && !!steps?.length
+}
+
+/** Whether an earlier run has stored a step or registered an undo. */
+export function hasSteps({ replay, steps, undo }: Job): boolean {
+  return (replay ?? undo ?? steps?.[0]) !== undefined
+}
+
 export function historyOf(
   job: Job,
   settings: ReplaySettings,
   steps: readonly JobStep[],
 ): StepHistory {
-  const { replay, patienceMs = 0, undo, interrupted, passed } = job
-  // Functions and classes cannot be sent to a thread.
-  const { changesOf: _changesOf, values: _values, errors: _errors, ...flags } = settings
-  const { removedSteps, addedSteps } = settings.changesOf?.(job.name) ?? settings
-  return {
-    ...flags,
-    steps,
-    replay,
-    removedSteps,
-    addedSteps,
-    interrupted,
-    passed,
-    patienceMs,
-    undo,
-  }
+  const { patienceMs = 0, undo, interrupted } = job
+  const { removedSteps } = settings.changesOf?.(job.name) ?? settings
+  return { steps, isUnmarked: isUnmarked(job), removedSteps, interrupted, patienceMs, undo }
 }
 
 export function failedRunOf(
-  { name, steps = [], undo }: Job,
+  job: Job,
   settings: ReplaySettings,
   place: RunPlace,
   fields: ErrorFields,
 ): FailedRun {
+  const { name, steps = [], undo } = job
   const { removedSteps } = settings.changesOf?.(name) ?? settings
   // A schema, a middleware or a thread may fail before the handler has called any step.
   const first = undo ? undo[0] : new StepReplay(steps, matcherOf(removedSteps)).missing
@@ -55,15 +54,15 @@ export function failedRunOf(
     lastStep: place.last?.name,
     undoes: undo !== undefined,
     cause: causeOf(fields, place),
-    holdsProgrammingErrors: settings.holdsProgrammingErrors === true,
-    holdFailedReplays: settings.holdFailedReplays,
+    isUnmarked: isUnmarked(job),
     error: errorText(fields),
   }
 }
 
 function causeOf(fields: ErrorFields, { verdict }: RunPlace): FailedRun['cause'] {
-  // A signal or a child's result cannot be read.
-  if (fields.properties.code === 'ERR_SERIALIZATION') return 'schema'
+  // A signal or a child's result cannot be read. No deploy changes a step's final failure.
+  const isStored = verdict?.isFromStep && verdict.isFinal
+  if (fields.properties.code === 'ERR_SERIALIZATION' && !isStored) return 'schema'
   if (verdict?.isFromStep) return isUnrecoverable(fields) ? 'unrecoverable' : 'other'
   if (fields.properties.isFromSchema === true) return 'schema'
   return isUnrecoverable(fields) ? 'unrecoverable' : sourceOf(fields.name)

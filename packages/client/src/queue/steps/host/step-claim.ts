@@ -9,16 +9,16 @@ import {
   type StepStart,
   stepStartOf,
 } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import type { StoreHost } from '../../adding/store-host.ts'
-import { reportLevelWait } from '../../cluster/level-waits.ts'
-import { hasCode, isDenied, lockLostError, needsLevel } from '../../errors/errors.ts'
+import { hasCode, isDenied, lockLostError } from '../../errors/errors.ts'
 import { asError } from '../../errors/thrown.ts'
 import type { ReplaySettings } from '../../options/replay-options.ts'
 import type { JobReports } from '../../output/job-reports.ts'
 import type { HeldJob } from '../../store/claim-session.ts'
 import type { Store } from '../../store/store.ts'
-import type { StepHistory, StepRequest, Verdict } from '../step-host.ts'
+import type { StepRequest, Verdict } from '../step-host.ts'
+import { isUnmarked } from './replay-inputs.ts'
+
 /** What the steps need of the run of their handler. */
 export interface StepRun {
   readonly timeoutMs: number | undefined
@@ -30,8 +30,6 @@ export interface StepRun {
   /** Aborts the handler, because the job is to be undone. */
   stop(): void
   release(): void
-  /** Releases the job with a delay. Does nothing if the store cannot delay it. */
-  postpone(reason: Error): void
   hold(held: StepHold): void
   extendTimeout(ms: number): void
   /** Aborts the handler, and fails the attempt. */
@@ -41,7 +39,6 @@ export interface StepRun {
 export interface Begun {
   readonly request: StepRequest
   readonly startedAt: number
-  failures: number
 }
 
 export class StepClaim {
@@ -54,8 +51,8 @@ export class StepClaim {
   readonly store: Store
   readonly host: StoreHost
   readonly held: HeldJob
-  readonly isNumbered: boolean
-  readonly replay: StepHistory['replay']
+  /** The mark that each new step sets on the job. An unmarked job stays so. */
+  readonly replay: StepStart['replay']
   /** Undefined if the values are stored as they are. */
   readonly values: ReplaySettings['values']
   /** The steps that have begun in this attempt, until they end. */
@@ -64,14 +61,11 @@ export class StepClaim {
   #ended: AbortController | undefined
 
   constructor(store: Store, host: StoreHost, held: HeldJob, settings: ReplaySettings) {
-    const { steps, stepEnds, replay } = held.job
     this.store = store
     this.host = host
     this.held = held
-    this.isNumbered = held.session.numbersSteps || stepEnds !== undefined
-    this.replay = replay ?? (steps?.length ? undefined : settings.replay)
+    this.replay = isUnmarked(held.job) ? undefined : 'exact'
     this.values = this.replay && settings.values
-    if (this.isNumbered) store.context.level.raise(5)
   }
 
   get isClosed(): boolean {
@@ -90,34 +84,13 @@ export class StepClaim {
     this.#ended?.abort()
   }
 
-  /** Undefined if the store is known to keep the job's mode. */
-  checkMode(): Promise<void> | undefined {
-    return this.replay && this.requireLevel('exactReplay', "replay: 'exact'")
-  }
-
-  /**
-   * Undefined if the cluster is known to have the level. If it lacks it, the job waits without
-   * using an attempt, because the level is raised only after a deploy has ended.
-   */
-  requireLevel(needed: keyof typeof levels, feature: string): Promise<void> | undefined {
-    const { context } = this.store
-    if (context.level.has(needed)) return undefined
-    return context.level.reaches(levels[needed]).then(isReached => {
-      if (isReached) return
-      const error = needsLevel(needed, feature)
-      reportLevelWait(context, needed, `jobs that use ${feature} wait`)
-      this.run?.postpone(new Error(`job ${this.held.job.id} waits: ${error.message}`))
-      this.failed(error)
-    }, this.failed)
-  }
-
   stepOf(name: string): StepStart & Pick<JobStep, 'kind' | 'startedAt'> {
     const { request, startedAt } = present(this.begun.get(name), 'a step begins before it ends')
     return { ...stepStartOf(request), kind: request.kind, startedAt, replay: this.replay }
   }
 
   /** A refusal has stored nothing, and is the step's error. Any other failure ends the attempt. */
-  async send<N extends 'step' | 'endStep' | 'startWaits' | 'wake' | 'registerUndo' | 'endUndo'>(
+  async send<N extends 'endStep' | 'startWaits' | 'wake' | 'registerUndo' | 'endUndo'>(
     operation: JobOperation<N> & { readonly op: N },
   ): Promise<Exclude<JobOperations[N][1], false>> {
     const { job, session, turn } = this.held

@@ -4,7 +4,9 @@ import type { JobStep } from '@klamm/protocol/jobs'
 import { whenPrepared } from '../../backend/preparing.ts'
 import { lockLostError } from '../../errors/errors.ts'
 import { asError } from '../../errors/thrown.ts'
+import { lastEndOf } from '../core/step-replay.ts'
 import type { StepClaim } from './step-claim.ts'
+
 export class StepEnds {
   readonly #claim: StepClaim
   readonly #onEnd: (step: JobStep) => void
@@ -39,8 +41,7 @@ export class StepEnds {
 
   /** The step that has ended last, apart from failures. */
   get last(): JobStep | undefined {
-    const ended = [...this.#steps.values()].filter(({ order }) => order !== undefined)
-    return ended.sort((a, b) => (b.order ?? 0) - (a.order ?? 0))[0]
+    return lastEndOf(this.#steps.values())
   }
 
   get(name: string): JobStep | undefined {

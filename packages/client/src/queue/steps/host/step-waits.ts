@@ -15,6 +15,7 @@ import type { StepRequest } from '../step-host.ts'
 import { timedWaitOf } from '../step-requests.ts'
 import type { StepClaim } from './step-claim.ts'
 import type { StepEnds } from './step-ends.ts'
+
 export class StepWaits {
   readonly #claim: StepClaim
   readonly #ends: StepEnds
@@ -59,7 +60,7 @@ export class StepWaits {
   }
 
   watch(): void {
-    this.#isWatching = this.#claim.isNumbered
+    this.#isWatching = true
     this.refresh()
   }
 
@@ -76,8 +77,8 @@ export class StepWaits {
       for (const [name, order] of due) {
         // The others are read from the store.
         if (!this.#openWaits.has(name) || order !== this.#ends.nextOrder) break
-        const { kind, after, gapMs, code, startedAt } = this.#claim.stepOf(name)
-        this.#ends.add({ name, kind, after, gapMs, code, startedAt, order, endedAt: startedAt })
+        const { kind, after, gapMs, startedAt } = this.#claim.stepOf(name)
+        this.#ends.add({ name, kind, after, gapMs, startedAt, order, endedAt: startedAt })
       }
       this.#ends.catchUp(ends)
     }, ignore)
@@ -91,7 +92,7 @@ export class StepWaits {
     const isInvoking = (): boolean =>
       [...this.#unconfirmed.values()].some(({ kind }) => kind === 'invoke')
     const isDue = this.#preparing.size > 0 || this.#refusals.size > 0 || isInvoking()
-    if (!this.#claim.isNumbered || !isDue) return undefined
+    if (!isDue) return undefined
     const { clock } = this.#claim.store.context.core.env
     const what = `preparing a step.invoke that job ${this.#claim.held.job.id} has not awaited`
     return within(Promise.allSettled(this.#preparing), clock, lateInvokeMs, what).then(() => {
@@ -133,25 +134,12 @@ export class StepWaits {
   async #prepare(name: string): Promise<void> {
     const { request, startedAt = 0 } = this.#claim.begun.get(name) ?? {}
     if (request === undefined || request.kind === 'run') return
-    const checking = this.#claim.checkMode()
-    if (checking !== undefined) await checking
-    const { level } = this.#claim.store.context
-    if (request.kind === 'event' && request.options?.event !== undefined && !level.has('replay')) {
-      await this.#claim.requireLevel('replay', 'the option event of step.waitForEvent')
-    }
-    if ('events' in request && !level.has('anyEvent')) {
-      await this.#claim.requireLevel('anyEvent', 'step.waitForAnyEvent')
-    }
-    if (!this.#ends.get(name) || !this.#claim.isNumbered) {
+    if (!this.#ends.get(name)) {
       const wait =
         request.kind === 'invoke'
           ? await this.#invocationOf(request, startedAt)
-          : timedWaitOf(request, startedAt, this.#claim.isNumbered)
-      this.#await(
-        this.#claim.isNumbered
-          ? Object.assign(wait, stepStartOf(request), { replay: this.#claim.replay })
-          : wait,
-      )
+          : timedWaitOf(request, startedAt)
+      this.#await(Object.assign(wait, stepStartOf(request), { replay: this.#claim.replay }))
     }
     if (this.#ends.get(name)?.endedAt === undefined) this.#openWaits.add(name)
   }

@@ -23,7 +23,6 @@ import {
   type ReplaySettings,
   replayLink,
 } from '../../options/replay-options.ts'
-import { awaitJobHandler } from '../../steps/await-handler.ts'
 import { HandlerSteps } from '../../steps/handler-steps.ts'
 import { stepError } from '../../steps/step-function.ts'
 import type { JobMethods, StepHistory, StepHost, WakeToken } from '../../steps/step-host.ts'
@@ -165,15 +164,13 @@ async function handlerIn(module: string): Promise<Loaded> {
 }
 
 /** `queue` is set for the worker of a definition, whose schemas another handler would skip. */
-export async function load([module, queue, replay, names]: readonly [
+export async function load([module, queue, names]: readonly [
   string,
   string?,
-  'exact'?,
   string[]?,
 ]): Promise<void> {
   const { handler, errors } = await handlerIn(module)
-  // An older module may export something else under this name.
-  if (replay !== undefined) checkReplayOptions({ errors })
+  checkReplayOptions({ errors })
   const events: string[] | undefined = Reflect.get(handler, handleOnly)
   const missing = events && names?.find(name => !events.includes(name))
   if (missing !== undefined) {
@@ -234,7 +231,7 @@ function call(
   let onEnd: (step: JobStep) => void
   const { promise, resolve, reject } = Promise.withResolvers<HandlerEnd>()
   const host: StepHost = {
-    ...hostOver(ask, task, task.history.replay && values),
+    ...hostOver(ask, task, task.history.isUnmarked ? undefined : values),
     errors,
     open(listener) {
       onEnd = listener
@@ -254,8 +251,7 @@ function call(
       resolve({ type: 'suspended', names })
     },
   }
-  const code = { handler, jobName: job.name, jobId: job.id }
-  const steps = new HandlerSteps(host, nodeClock, nodeClock.monotonicMs(), code)
+  const steps = new HandlerSteps(host, nodeClock, nodeClock.monotonicMs())
   port.on('message', (message: ToThread) => {
     if (message.type === 'step') onEnd(message.step)
     else if (message.type === 'stop') steps.stop()
@@ -277,8 +273,7 @@ function call(
   link.isFinal = transient(error => steps.isFinal(error))
   const context = { signal: abort.signal, step: steps.steps, ...effectsOver(effects, () => steps) }
   const run = async () => handler(given, Object.defineProperty(context, runLink, { value: link }))
-  void awaitJobHandler(
-    steps.callHandler(run, abort.signal),
+  void steps.callHandler(run, abort.signal).then(
     result =>
       steps
         .returned()

@@ -62,12 +62,12 @@ export class ThreadPool implements AsyncDisposable {
   /**
    * Imports the module up front, so that a broken module stops the worker instead of failing jobs.
    */
-  async start(replay?: 'exact'): Promise<void> {
+  async start(): Promise<void> {
     this.#pool = this.#open()
     const pool = await this.#pool
     using deadline = new Deadline(this.#clock, threadStartMs, 'importing it')
     try {
-      await pool.run([this.#module, this.#link?.queue, replay, this.#link?.names], {
+      await pool.run([this.#module, this.#link?.queue, this.#link?.names], {
         name: 'load',
         signal: deadline.signal,
       })
