@@ -3,14 +3,12 @@
 import type { BufferPool } from '@klamm/base'
 import { LogThrottle, NextTurn, type Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
-import { levels } from '@klamm/protocol/levels'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { IndexStore } from '../log-index/index-store.ts'
 import { IndexedReplicas, type IndexServices } from '../log-index/indexed-replicas.ts'
 import { demotedBrokers } from '../metadata/image/demotions.ts'
 import type { MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
-import { klammVersion } from '../metadata/records/features.ts'
 import type { JobStoreReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
 import { bullmqRules } from './bullmq/store-rules.ts'
@@ -285,8 +283,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
     if (this.#replicas.isRewriting) return
     const { headroomBytes } = this.#options
     const hasRoom = (): boolean => headroomBytes() > 0
-    const mayCopy = this.#options.image().featureLevel(klammVersion) >= levels.erasure
-    if (!mayCopy || headroomBytes() <= this.fileBytes) this.#replicas.rebuildAll()
+    if (headroomBytes() <= this.fileBytes) this.#replicas.rebuildAll()
     else {
       this.#replicas.scope.spawn('shrink the file of the job tables', async signal => {
         await this.rewriteFile(hasRoom, signal)

@@ -4,8 +4,7 @@
 
 import { StorageError, type TaskScope } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
-import { levels } from '@klamm/protocol/levels'
-import { klammVersion } from '../../metadata/records/features.ts'
+import { hasRequiredLevels } from '../../metadata/records/features.ts'
 import { limitLogAge } from '../rules/erasing.ts'
 import { readMeta } from '../state/meta.ts'
 import type { StoreReplica } from '../store-replica.ts'
@@ -45,7 +44,7 @@ export class PeriodicPurge {
     const intervalMs = this.#options.intervalMs()
     // A test that moves the clock does not ask for this.
     if (intervalMs === 0 || !partitions.mayUnfence || clock.skippedMs?.()) return
-    if (image().featureLevel(klammVersion) < levels.erasure) return
+    if (!hasRequiredLevels(image())) return
     await this.#limitLogAges(intervalMs, scope.signal)
     if (this.#isRewriting) return
     this.#isRewriting = true

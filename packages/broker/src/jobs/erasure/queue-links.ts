@@ -4,9 +4,7 @@
 import { Deadline } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { erasureStepMs, type QueueLinks } from '@klamm/protocol/job-erasure'
-import { levels } from '@klamm/protocol/levels'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
-import { klammVersion } from '../../metadata/records/features.ts'
 import { askStore, isUnanswered, type LookupServices, type StorePartition } from './ask-store.ts'
 import { isStore } from './queue-topics.ts'
 
@@ -26,14 +24,8 @@ export async function linksOf(
     .flatMap(({ name: topic, partitions }) =>
       partitions.map(({ leader }, partitionIndex) => ({ topic, partitionIndex, leader })),
     )
-  const [linked, retained, silent, outdated] = [
-    new Set<string>(),
-    new Set<string>(),
-    new Set<string>(),
-    new Set<string>(),
-  ]
+  const [linked, retained, silent] = [new Set<string>(), new Set<string>(), new Set<string>()]
   const pending: QueueLinks['pending'][number][] = []
-  const mayBeOld = image.featureLevel(klammVersion) < levels.erasureRecords
   let isSubscription = false
   using deadline = new Deadline(services.clock, erasureStepMs, 'finding linked queues', signal)
   const ask = async (store: StorePartition): Promise<void> => {
@@ -54,15 +46,12 @@ export async function linksOf(
         await ask(store)
       } catch (error) {
         if (!isUnanswered(error)) throw error
-        if (mayBeOld && error instanceof KafkaError && error.errorName === 'INVALID_REQUEST')
-          outdated.add(store.topic)
-        else silent.add(store.topic)
+        silent.add(store.topic)
       }
     }
   }
   await Promise.all(Array.from({ length: concurrentQueries }, work))
-  // A leader before 0.6.0 has not told its retention. The client reports the cluster's level.
-  for (const topic of [queue, ...outdated]) linked.delete(topic)
+  linked.delete(queue)
   return {
     linked: [...linked].sort().map(topic => ({ topic, hasRetention: retained.has(topic) })),
     pending,

@@ -47,20 +47,9 @@ export function newJob(store: Store, given: NewJob): Job {
 /** What a batch and a record need beyond the job's own bytes. */
 const recordOverheadBytes = 100
 
-/** Refuses what a broker before 0.4.0 could not take over. */
-export function levelRefusal(
-  store: Store,
-  job: Pick<NewJob, 'rules' | 'debounce'>,
-): JobRefusal | undefined {
-  if (store.rules.has.versions || (job.rules?.version ?? job.debounce) === undefined)
-    return undefined
-  const message = `${job.debounce ? 'debounce' : 'a version'} needs klamm.version 5; run klamm cluster upgrade`
-  return { refused: 'INVALID_REQUEST', message }
-}
-
-/** Refuses a job whose record would exceed the topic's `max.message.bytes`, or that is too new. */
+/** Refuses a job whose record would exceed the topic's `max.message.bytes`. */
 export function sizeRefusal(store: Store, job: NewJob): JobRefusal | undefined {
-  return recordRefusal(job, store.rules.maxRecordBytes) ?? levelRefusal(store, job)
+  return recordRefusal(job, store.rules.maxRecordBytes)
 }
 
 export function recordRefusal(

@@ -100,9 +100,9 @@ function applyRecord(store: Store, job: Job, record: ProducedRecordFields): void
 
 /** Returns true if the job has to go to another partition, or to wait for a check of ids. */
 function postIfUnplaced(store: Store, arrival: Arrival): boolean {
-  const { partitionCount, has } = store.rules
+  const { partitionCount } = store.rules
   // During an upgrade, no partition takes messages.
-  if (partitionCount === 1 || !has.admission || store.meta.upgrade !== undefined) return false
+  if (partitionCount === 1 || store.meta.upgrade !== undefined) return false
   const { id, dedup, rules } = arrival.job
   const name = rules?.group ?? (dedup === undefined ? undefined : id)
   if (name === undefined) return false
@@ -126,7 +126,7 @@ function mayMove(store: Store, { job, links, record, routedBy = 0 }: Arrival): b
   // Other jobs have its address.
   if (links?.flow !== undefined || links?.parent !== undefined) return false
   if (hasState || record === undefined || record.partitions !== undefined) return true
-  // Below this level a key stayed where its producer put it, and those jobs must run first.
+  // Stored jobs of a key may be where their producer has put them, and must run first.
   const key = job.rules?.group ?? ''
   return !(isOrderKey(store, key) && hasDueJobs(store, key))
 }

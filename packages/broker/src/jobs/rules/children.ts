@@ -1,7 +1,7 @@
 // What passes between a job and those that it has invoked: their ends, its cancellation, and its
 // retry, after which a failed child goes on instead of being added again (invariant STEP-21).
 
-import type { JobOperations, JobRefusal, JobState } from '@klamm/protocol/jobs'
+import type { JobOperations } from '@klamm/protocol/jobs'
 import { formerChildrenOf, putFormerChild, readFormerChild } from '../state/former-children.ts'
 import { currentJob, endReservation, findJob, unfinishedJobs } from '../state/ids.ts'
 import {
@@ -66,7 +66,7 @@ export function childEnded(store: Store, { parent, id, end }: Message & { kind: 
   } else if (end.isResultOmitted) {
     // Too many jobs wait for it to get their copies in one commit.
     post(store, child, { kind: 'waiter', id, links: { parent } })
-  } else if (fits) deliver(store, job, step, stepEndOf(store, job, end))
+  } else if (fits) deliver(store, job, step, stepEndOf(job, end))
   else {
     // The handler must not take a completed child for a failed one.
     deleteStep(store, job, step)
@@ -80,24 +80,19 @@ export function childEnded(store: Store, { parent, id, end }: Message & { kind: 
   abortJob(store, job, `${problem}; store large results elsewhere, and return their keys`)
 }
 
-function stepEndOf(store: Store, job: Job, end: Ending): Partial<StepRow> {
+function stepEndOf(job: Job, end: Ending): Partial<StepRow> {
   if (end.state !== 'completed') {
     const thrown = limitRefusal(job, 0, end.thrown?.length ?? 0) ? undefined : end.thrown
     return { error: end.error ?? 'the job was cancelled', thrown }
   }
   if (end.error !== undefined) return { error: end.error }
-  if (store.rules.has.undo) return { value: end.result, isUncounted: true }
-  const refusal = limitRefusal(job, 0, end.result?.length ?? 0)
-  return refusal === undefined ? { value: end.result } : { error: refusal.message }
+  return { value: end.result, isUncounted: true }
 }
 
 export function cancelWithChildren(
   store: Store,
   given: JobOperations['cancel'][0],
-): JobState | null | JobRefusal {
-  if (!store.rules.has.undo) {
-    return { refused: 'INVALID_REQUEST', message: 'cancelling children needs klamm.version 6' }
-  }
+): ReturnType<typeof cancelById> {
   for (const job of jobsWith(store, given.id)) cancelChildren(store, job)
   return cancelById(store, given)
 }

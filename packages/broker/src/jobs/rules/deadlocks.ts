@@ -19,7 +19,7 @@ const [maxNamed, maxIdLength] = [8, 100]
 /** Call some time after a job was suspended. The last one of a cycle to suspend finds it. */
 export function lookForDeadlock(store: Store, { id, state, extras }: Job): void {
   const isAwaited = extras?.holdsKey ?? extras?.parent ?? extras?.waiters
-  if (state !== 'suspended' || !isAwaited || !store.rules.has.undo) return
+  if (state !== 'suspended' || !isAwaited) return
   probe(store, { kind: 'probe', jobs: [{ ...store.address, id }], next: 0 })
 }
 

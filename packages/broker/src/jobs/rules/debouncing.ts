@@ -69,7 +69,7 @@ export function checkSuccessorOf(store: Store, before: Job): void {
 
 function checkLater(store: Store, before: Job, job: Job): void {
   const isRenamed = before.extras?.declinedBy !== undefined && before.name !== job.name
-  if (!store.rules.has.undo || !(isRenamed || versionOf(before) > versionOf(job))) return
+  if (!isRenamed && versionOf(before) <= versionOf(job)) return
   const delayMs = lacksWorkerBeside(store, before, job) ? 0 : rollbackCheckMs
   setTimer(store, store.nowMs + delayMs, jobKey(job.number))
 }

@@ -80,7 +80,7 @@ export function declareSchedulers(
   return { changes: [], problems: [] }
 }
 
-/** Clients of 0.6.0, and all clients below `klamm.version` 8, send no `workerSince`. */
+/** A declaration that was stored below `klamm.version` 8 has no `workerSince`. */
 function withWorker(by: Declarer, hasWorker: boolean | undefined): Declarer {
   return hasWorker ? { ...by, workerSince: by.workerSince ?? by.since } : by
 }
@@ -130,7 +130,7 @@ function replaceAll(
 
 /** For the changes of a process without a worker. */
 function replacedBy(
-  { rules, nowMs }: Store,
+  { nowMs }: Store,
   stored: SchedulerDeclaration | undefined,
   changes: readonly SchedulerChange[],
 ): SchedulerDeclaration['replaced'] {
@@ -139,7 +139,7 @@ function replacedBy(
     ? { ids: changes.map(([id]) => id) }
     : (stored?.replaced ?? {})
   const ids = all.filter(id => !added.includes(id))
-  return ids.length > 0 && rules.has.deploys ? { ids, at } : undefined
+  return ids.length > 0 ? { ids, at } : undefined
 }
 
 /** Undefined if there is nothing to warn of. */

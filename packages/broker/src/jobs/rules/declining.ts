@@ -46,7 +46,7 @@ export function passesOver(store: Store, worker: Worker, job: Job, stays: boolea
   if (declinedBy !== undefined && excludes(store, declinedBy, worker)) return true
   if (!isTooOldFor(worker, job))
     return worker.unknownNames?.has(job.name) === true && (stays || declineJob(store, worker, job))
-  if (stays || !store.rules.has.declining) return true
+  if (stays) return true
   // This cannot be refused, and at most doubles the sections.
   listAsDeclined(
     store,
@@ -113,7 +113,7 @@ export function moveTo(
 ): boolean {
   const [by = '', sections] = [declinersOf(entries), Object.keys(store.meta.declined ?? {})]
   const hasRoom = sections.length < maxSections || sections.includes(by)
-  if (!hasRoom || !store.rules.has.declining) return false
+  if (!hasRoom) return false
   listAsDeclined(store, job, by, hold)
   return true
 }

@@ -87,7 +87,7 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
 
 /** Tells the dependents of a job that has been retried. */
 export function reportRetry(store: Store, job: Job): void {
-  if (job.extras === undefined || !store.rules.has.dependencyRetries) return
+  if (job.extras === undefined) return
   const own = { flow: job.extras.flow, dependents: dependentsOf(store, job) }
   for (const { flow, dependents = [] } of [own, ...waitersOf(store, job)]) {
     if (flow === undefined) continue

@@ -47,8 +47,7 @@ function flowRefusal(store: Store, nodes: readonly FlowNode[]): JobRefusal | und
     // The later job would be a duplicate of the earlier one, and could wait for itself.
     const name = `${node.topic} ${job.id}`
     if (ids.has(name)) return invalid(`the flow has two jobs with the id ${quoted(job.id)}`)
-    const isChosen = job.dedup !== undefined
-    if (isChosen ? !store.rules.has.admission : isLocal(store, node) && findJob(store, job.id)) {
+    if (job.dedup === undefined && isLocal(store, node) && findJob(store, job.id)) {
       return invalid(`job ${quoted(ref)} of the flow must have a new id and no deduplication`)
     }
     if (job.debounce !== undefined && dependsOn.length > 0) {

@@ -16,7 +16,7 @@ const transactionMs = 3_600_000
 /** Call before the job is deleted. `addedAt` is that of the operation `remove`. */
 export function keepRemoval(store: Store, job: Job, addedAt = -1): void {
   const { id } = job
-  if (!store.rules.has.storeOwnsIds || isFinal(job.state) || isGeneratedId(id)) return
+  if (isFinal(job.state) || isGeneratedId(id)) return
   if (addedAt >= 0 && addedAt !== storedAddedAt(store, job)) {
     writeFact(store, 'removed', id, [addedAt, store.nowMs], store.nowMs + keptMs)
     postToOtherPartitions(store, { kind: 'removed', id, addedAt })

@@ -196,7 +196,7 @@ export function reviewPassedOver(store: Store, own: Subscription): boolean {
   const undeclared = periodsOf(store).filter(({ mayBeKnown }) => mayBeKnown)
   drop(store, own, listed)
   drop(store, own, skipped, undeclared)
-  const { everHandled = [] } = subscribers
+  const { everHandled } = subscribers
   const left = periodsOf(store).flatMap(period => namesIn(period, everHandled))
   if (own.remembersSkipped && !left.some(name => everHandled.includes(name))) {
     own.skipped = own.remembersSkipped = undefined

@@ -32,7 +32,7 @@ import { lengthChanged, moveJob, raiseVersion } from '../state/states.ts'
 import { hasRoom, hasTime, type Store } from '../state/store.ts'
 import { isStopping, isUndoing } from '../state/undo-rows.ts'
 import { deleteValidations, keepValidation } from '../state/validation-rows.ts'
-import { levelRefusal, sizeRefusal } from './adding.ts'
+import { sizeRefusal } from './adding.ts'
 import { admit } from './admission.ts'
 import { cancelWithChildren } from './children.ts'
 import { declareSchedulers } from './declared-schedulers.ts'
@@ -114,8 +114,7 @@ const appliers: {
     }
     store.rows.charge(ids.length * readCost)
     for (const id of ids) deleteFact(store, 'intent', id)
-    const isUsed = (id: string) =>
-      store.rules.has.storeOwnsIds && latestInQueue(store, id) !== undefined
+    const isUsed = (id: string) => latestInQueue(store, id) !== undefined
     return ids.map(id => isReserved(store, id, false) || (isUsed(id) ? null : false))
   },
   unfinished(store, { ids, orLatest }) {
@@ -191,11 +190,10 @@ const appliers: {
   removeScheduler: removeOnRequest,
   declareSchedulers(store, given) {
     store.rows.charge((given.schedulers?.length ?? 0) * patternCost)
-    return declarationsRefusal(store) ?? declareSchedulers(store, given)
+    return declareSchedulers(store, given)
   },
-  pauseScheduler: (store, given) => declarationsRefusal(store) ?? pauseScheduler(store, given),
-  runScheduler: (store, { id, jobId }) =>
-    declarationsRefusal(store) ?? runSchedulerNow(store, id, jobId),
+  pauseScheduler,
+  runScheduler: (store, { id, jobId }) => runSchedulerNow(store, id, jobId),
   signal: signalById,
   progress(store, { claim, value }) {
     const job = claimedJob(store, claim)
@@ -213,9 +211,6 @@ const appliers: {
     return job !== undefined && addLogLine(store, job, text)
   },
   write(store, write) {
-    if (!store.rules.has.numberedSteps) {
-      return { refused: 'INVALID_REQUEST', message: 'job output needs klamm.version 5' }
-    }
     const job = claimedJob(store, write.claim)
     return job !== undefined && appendOutput(store, job, write)
   },
@@ -253,12 +248,6 @@ const appliers: {
   },
 }
 
-function declarationsRefusal({ rules }: Store): JobRefusal | undefined {
-  if (rules.has.declarations) return undefined
-  const message = 'declaring, pausing or running a scheduler needs klamm.version 7'
-  return { refused: 'INVALID_REQUEST', message }
-}
-
 function findIn(store: Store, id: string, state: JobState | undefined): Job | undefined {
   const job = (state === undefined ? latestInQueue : findJob)(store, id) ?? currentJob(store, id)
   return state === undefined || job?.state === state ? job : undefined
@@ -291,8 +280,6 @@ function updateJob(store: Store, given: JobOperations['update'][0]): Result<'upd
   if (job === undefined) return false
   const isQueued = job.state === 'waiting' || job.state === 'delayed'
   if (runAt !== undefined && !isQueued) return wrongState(job, 'given a new due time')
-  const tooNew = levelRefusal(store, { rules })
-  if (tooNew !== undefined) return tooNew
   if (data !== undefined) {
     const payload = { ...payloadOf(store, job), data }
     const tooLarge = sizeRefusal(store, { ...payload, id, name: job.name })

@@ -106,7 +106,7 @@ export function applyOutcome(
 }
 
 function awaitsOtherSchema(store: Store, worker: Worker, job: Job, outcome: JobOutcome): boolean {
-  if (outcome.is === 'failed' && outcome.schemaWaitMs !== undefined && store.rules.has.deploys)
+  if (outcome.is === 'failed' && outcome.schemaWaitMs !== undefined)
     return offerToOthers(store, worker, job, outcome, outcome.schemaWaitMs)
   // A worker without the option reports a rejection as any other final failure.
   const isUndecided =

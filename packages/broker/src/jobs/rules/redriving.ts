@@ -104,7 +104,7 @@ function requeue(store: Store, job: Job, sequence: number, state: 'waiting' | 'b
   job.timestamp = Math.min(job.hasRecord ? job.timestamp : job.addedAt, store.nowMs)
   listJob(store, job)
   reportRetry(store, job)
-  if (hasLostId(store, job) && store.rules.has.routing) listAsEarlier(store, job)
+  if (hasLostId(store, job)) listAsEarlier(store, job)
   return true
 }
 

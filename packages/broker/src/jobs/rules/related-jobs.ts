@@ -23,7 +23,7 @@ const keptMs = 30 * 86_400_000
 
 /** For a job that is about to complete. The caller saves it. */
 export function noteEnqueued(store: Store, job: Job, enqueued: readonly EnqueuedJob[]): void {
-  if (!store.rules.has.erasureRecords || enqueued.length === 0) return
+  if (enqueued.length === 0) return
   const related = enqueued.map(({ topic, job: { id, dedup } }): RelatedJob => {
     return { topic, id, is: 'enqueued', hasChosenId: dedup === undefined ? undefined : true }
   })
@@ -32,7 +32,7 @@ export function noteEnqueued(store: Store, job: Job, enqueued: readonly Enqueued
 
 /** Call before the job is deleted. `name` is the value that has selected it. */
 export function keepRelated(store: Store, job: Job, by: Erased['by'], name: string): void {
-  if (!store.rules.has.erasureRecords || job.extras === undefined) return
+  if (job.extras === undefined) return
   for (const [i, related] of [...childrenOf(store, job), ...receiversOf(store, job)].entries()) {
     const key = prefixOf(by, name) + digits(job.number) + digits(i)
     store.rows.write(key, related)

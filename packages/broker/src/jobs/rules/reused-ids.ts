@@ -25,18 +25,12 @@ const recentJobs = 16
 
 /** Call before a job takes an id that earlier ones may have. Returns their waiters. */
 export function makeWayFor(store: Store, id: string, replaces: boolean): Waiters | undefined {
-  const jobs =
-    replaces && store.rules.has.storeOwnsIds
-      ? jobsToReplace(store, id)
-      : unfinishedJobs(store, id, 1)
+  const jobs = replaces ? jobsToReplace(store, id) : unfinishedJobs(store, id, 1)
   let waiters: Waiters | undefined
   for (const [i, job] of jobs.entries()) {
     // Deleting a job can change others of its key.
     const earlier = i === 0 ? job : listedJob(store, job.number)
-    if (!store.rules.has.routing) {
-      if (replaces && earlier.state === 'delayed' && !earlier.hasRecord)
-        deleteJob(store, earlier, true)
-    } else if (replaces && isReplaceable(earlier)) waiters = deleteReplaced(store, earlier, waiters)
+    if (replaces && isReplaceable(earlier)) waiters = deleteReplaced(store, earlier, waiters)
     else {
       if (replaces) extrasOf(earlier).isReplaced = true
       listAsEarlier(store, earlier)
@@ -71,7 +65,7 @@ export function replaceUpTo(store: Store, id: string, number: number, at?: numbe
   if (isUnfinished && at !== undefined && replaceOvertaken(store, id, at)) return true
   yieldId(store, id, number)
   replaceJob(store, id, number)
-  for (const earlier of store.rules.has.storeOwnsIds ? jobsToReplace(store, id) : []) {
+  for (const earlier of jobsToReplace(store, id)) {
     if (earlier.number < number) replaceJob(store, id, earlier.number)
   }
   return true
@@ -106,7 +100,7 @@ function yieldIfBefore(store: Store, id: string, at: number): void {
 /** For a job whose sender cannot replace others, for example because it might not commit. */
 export function replaceElsewhere(store: Store, given: NewJob): void {
   const at = Math.min(addedAtOf(store, given), store.nowMs)
-  if (store.rules.has.routing) postToOtherPartitions(store, { kind: 'replace', id: given.id, at })
+  postToOtherPartitions(store, { kind: 'replace', id: given.id, at })
 }
 
 /** True if the job here was meant to replace the one from this time, and now does. */

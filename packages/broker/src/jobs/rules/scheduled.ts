@@ -33,7 +33,7 @@ export interface ScheduledItem {
   readonly key: string
   /**
    * What becomes of the earlier job with the key, whose window ends. Undefined leaves both to the
-   * job's options. `kept` needs `klamm.version` 7.
+   * job's options.
    */
   readonly earlier: 'cancelled' | 'replaced' | 'kept' | undefined
   /** The other fields are only for the partition that takes the job. */
@@ -45,9 +45,9 @@ export interface ScheduledItem {
   readonly isDeduplicated?: boolean
   /** Another partition has such a reservation. */
   readonly isDuplicate?: boolean
-  /** From `klamm.version` 7: another partition has an earlier job with its id. */
+  /** Another partition has an earlier job with its id. */
   readonly isIdUsed?: boolean
-  /** From `klamm.version` 7: for how long its key is reserved. */
+  /** For how long its key is reserved. */
   readonly windowMs?: number | undefined
   /** A client of 0.4.0 has begun to copy the job into the store, with this token. */
   readonly token?: string | undefined
@@ -132,7 +132,7 @@ function laterJob(store: Store, { produced, earlier, key, ageMs = 0 }: Scheduled
 }
 
 function endEarlier(store: Store, { key, earlier, produced }: ScheduledItem): void {
-  if (store.rules.has.storeOwnsIds) endInboxReservation(store, key)
+  endInboxReservation(store, key)
   const [id, number] = readFact(store, 'scheduled', key) ?? []
   if (id === undefined) return
   deleteFact(store, 'scheduled', key)

@@ -89,8 +89,7 @@ export function placeScheduler(store: Store, definition: SchedulerDefinition): n
   )
   if (typeof tickMs !== 'number') return tickMs
   const own = partitionOfKey(definition.rules?.group ?? id, rules.partitionCount)
-  if (own !== 0 && rules.has.declarations)
-    writeFact(store, 'placed', id, true, store.nowMs + placedMs)
+  if (own !== 0) writeFact(store, 'placed', id, true, store.nowMs + placedMs)
   // The removal was that of a declared scheduler, which this one replaces.
   if (readFact(store, 'override', id) === 'removed') deleteFact(store, 'override', id)
   const isPaused = readFact(store, 'override', id) === 'paused' || undefined
@@ -156,7 +155,6 @@ export function rememberScheduler(
   store: Store,
   { definition, tick, writtenMs, job }: Scheduler,
 ): void {
-  if (!store.rules.has.deploys) return
   const untilMs = Math.max(store.nowMs, tick.tickMs) + declarationLimits.removedMs
   writeFact(
     store,

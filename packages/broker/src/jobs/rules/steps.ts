@@ -79,7 +79,7 @@ function storeEnd(store: Store, job: Job, given: Given, numbers: boolean): Store
   voidOutputOf(store, job)?.endCall(step.name, order)
   // Older code may not understand the value. A failure must not keep a rollback from the job.
   if (given.failure === undefined) raiseVersion(store, job, store.workers.of(job.number)?.version)
-  if (given.failure === undefined) renewAttempts(store, job)
+  if (given.failure === undefined) renewAttempts(job)
   if (given.failure === undefined) noteProgress(store, job)
   saveJob(store, job)
   const retryInMs = step.retryAt && Math.max(0, step.retryAt - store.nowMs - store.pendingJumpMs)
@@ -127,7 +127,7 @@ export function repeatSteps(
   const isRepeated = ({ order, error, child, isFinal }: StepRow): boolean =>
     named.has(order) && error !== undefined && (isLast || (child === undefined && !isFinal))
   const steps = stepRowsOf(store, job)
-  if (isLast && store.rules.has.undo) {
+  if (isLast) {
     extrasOf(job).compensated = compensationIn(steps, steps.filter(isRepeated)) ?? false
   }
   const first = Math.min(...steps.filter(isRepeated).map(({ order = 0 }) => order))

@@ -36,8 +36,7 @@ export interface Subscribers {
   readonly hasWorker: boolean
   /** The name of a record without one, or the empty string. */
   readonly unnamed: string
-  /** Undefined below `klamm.version` 8, where no event is passed over. */
-  readonly everHandled: readonly string[] | undefined
+  readonly everHandled: readonly string[]
 }
 
 export function connectedWorkers({ workers }: Store): Worker[] {
@@ -56,7 +55,7 @@ export function subscribersOf(store: Store): Subscribers {
   return {
     current,
     unnamed: current.findLast(each => each.unnamed)?.unnamed ?? '',
-    everHandled: store.rules.has.deploys ? everHandledNames(store, builds) : undefined,
+    everHandled: everHandledNames(store, builds),
     lost: endedWithin(lostMs).filter(({ hasClosed }) => !hasClosed),
     former: endedWithin(subscriptionNoticeMs),
     hasWorker: builds.some(({ build }) => connected.has(build)),
@@ -74,10 +73,10 @@ export function verdictOn(name: string, subscribers: Subscribers): Verdict {
   if (current.some(handles(name))) return 'job'
   if (!hasWorker) return 'wait'
   const skipsIt = ({ skips, known }: EventHandlers): boolean | undefined =>
-    skips?.includes(name) || (known?.includes(name) && !everHandled?.includes(name))
+    skips?.includes(name) || (known?.includes(name) && !everHandled.includes(name))
   if (current.every(skipsIt)) return 'skip'
   if (lost.some(handles(name)) && !awaitsHandler(name, subscribers)) return 'dead'
-  return everHandled === undefined ? 'skip' : 'pass'
+  return 'pass'
 }
 
 /** Whether an event whose handler has gone waits for its return, and is no dead letter. */
@@ -107,8 +106,10 @@ export function addBuild(store: Store, handlers: EventHandlers): void {
   const builds = before.filter(each => each.build !== build)
   builds.splice(place < 0 ? builds.length : place, 0, { sequence, ...handlers })
   const oldest = builds.findIndex(({ endedAt }) => endedAt !== undefined)
-  if (builds.length > maxBuilds && store.rules.has.deploys) saveEverHandled(store, builds)
-  if (builds.length > maxBuilds) builds.splice(Math.max(0, oldest), 1)
+  if (builds.length > maxBuilds) {
+    saveEverHandled(store, builds)
+    builds.splice(Math.max(0, oldest), 1)
+  }
   saveBuilds(store, builds)
 }
 

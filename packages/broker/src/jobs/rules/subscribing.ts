@@ -58,13 +58,9 @@ export function subscribe(
   store: Store,
   { handlers, from, amends }: JobOperations['subscribe'][0],
 ): boolean | JobRefusal {
-  const { meta, rules } = store
-  const { known, skips, deliversLate, deadHoldsKey } = handlers
-  if (!rules.has.deploys && (known ?? skips ?? deliversLate ?? deadHoldsKey) !== undefined)
-    return invalid('this declaration needs klamm.version 8')
+  const { meta } = store
   let own = meta.subscription
   if (own === undefined) {
-    if (!rules.has.subscriptions) return invalid('a subscription needs klamm.version 7')
     if (meta.totals.added > 0)
       return invalid('it is in use as an ordinary queue; give the subscription another name')
     if (from === undefined) return false
@@ -74,7 +70,7 @@ export function subscribe(
   }
   if (amends) amendBuild(store, handlers)
   else addBuild(store, handlers)
-  own.deadHoldsKey = deadHoldsKey
+  own.deadHoldsKey = handlers.deadHoldsKey
   return true
 }
 
@@ -163,11 +159,11 @@ export function addEvents(store: Store, own: Subscription, entries: readonly Top
       continue
     }
     if (omission === undefined) addEventJob(store, partition, event, verdict)
-    else if (omission === 'pass' || !store.rules.has.deploys) {
+    else if (omission === 'pass') {
       const at = subscribers.former.findLast(handles(name))?.endedAt
-      if (at !== undefined) countSkipped(own, at, Math.max(0, event.timestamp), omission === 'pass')
+      if (at !== undefined) countSkipped(own, at, Math.max(0, event.timestamp), true)
+      passing.passed(name, partition, nextOffset - 1)
     }
-    if (omission === 'pass') passing.passed(name, partition, nextOffset - 1)
   }
   passing.save()
   saveMeta(store)

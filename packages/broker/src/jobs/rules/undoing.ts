@@ -38,9 +38,6 @@ export function registerUndo(
   given: JobOperations['registerUndo'][0],
 ): boolean | JobRefusal {
   const { name } = given
-  if (!store.rules.has.undo) {
-    return { refused: 'INVALID_REQUEST', message: 'the undo of a step needs klamm.version 6' }
-  }
   if (isUndoing(job)) return false
   const { calls = 0 } = readUndo(store, job, name) ?? {}
   const refusal = limitRefusal(job, readStep(store, job, name) === undefined ? 1 : 0, 0)

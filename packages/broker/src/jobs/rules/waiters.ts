@@ -16,7 +16,7 @@ export function isAwaited({ parent, dependents = [] }: Links): boolean {
 export function waitForExisting(store: Store, id: string, links: Links): void {
   if (!isAwaited(links)) return
   const job = currentJob(store, id)
-  if (job === undefined || !store.rules.has.admission) {
+  if (job === undefined) {
     const error = `job ${id} is a duplicate of one that is not in the history of its queue any more`
     postEnding(store, id, links, { state: 'dead', error, deleted: 'now' })
     return
@@ -39,7 +39,7 @@ export function deleteReplaced(store: Store, job: Job, others?: Waiters): Waiter
   if (others !== undefined) mergeWaiters(store, job, others)
   const { extras } = job
   let waiters = extras?.waiters
-  if (extras?.hasChosenId && store.rules.has.admission) {
+  if (extras?.hasChosenId) {
     const links = { ...extras, dependents: extras.flow && dependentsOf(store, job) }
     if (isAwaited(links)) waiters = addWaiter(store, job, links)
     extras.parent = extras.flow = undefined

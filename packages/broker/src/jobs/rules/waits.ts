@@ -309,7 +309,7 @@ function startWait(store: Store, job: Job, wait: StepWait, version = 0): StepRow
   const { nowMs } = store
   const { name, kind } = wait
   const step = { ...stepStartOf(wait), kind, startedAt: nowMs }
-  renewAttempts(store, job)
+  renewAttempts(job)
   noteProgress(store, job)
   raiseVersion(store, job, version)
   keepMode(job, wait)
@@ -330,8 +330,7 @@ function startWait(store: Store, job: Job, wait: StepWait, version = 0): StepRow
 function invoke(store: Store, job: Job, wait: StepWait & { kind: 'invoke' }): Partial<StepRow> {
   const { name, topic, partition, job: given } = wait
   const parent = { ...store.address, id: job.id, number: job.number, step: name }
-  if (given.dedup !== undefined && store.rules.has.erasureRecords)
-    extrasOf(job).invokesChosenIds = true
+  if (given.dedup !== undefined) extrasOf(job).invokesChosenIds = true
   const { child, completed } = readFormerChild(store, job, name) ?? {}
   if (child !== undefined) deleteFormerChild(store, job, name)
   if (child?.topic !== topic || (given.dedup !== undefined && given.id !== child.id)) {

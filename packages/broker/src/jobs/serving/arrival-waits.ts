@@ -26,8 +26,7 @@ export class ArrivalWaits implements LeaderPart {
    */
   whenAdmitted(where: 'here' | 'anywhere'): Promise<void> | undefined {
     const { store, partition, hasNews } = this.#leader
-    const { partitionCount, has } = store.rules
-    if (partitionCount === 1 || !has.admission) return undefined
+    if (store.rules.partitionCount === 1) return undefined
     if (!hasNews && store.meta.outbox === 0) return undefined
     if (this.#overdue !== undefined && !this.#holds(this.#overdue)) return undefined
     this.#overdue = undefined

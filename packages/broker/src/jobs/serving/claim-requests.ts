@@ -88,8 +88,7 @@ export class ClaimRequests implements LeaderPart {
       throw new KafkaError('GROUP_MAX_SIZE_REACHED', message)
     }
     const worker = leader.view(() => this.#renew(request, signal))
-    const { lockMs, has, hasState } = leader.store.rules
-    const numbersSteps = has.numberedSteps
+    const { lockMs, hasState } = leader.store.rules
     if (worker === undefined) throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     const writeError = leader.writeError()
     if (writeError && (request.outcomes.length > 0 || request.leaves === true)) throw writeError
@@ -121,6 +120,7 @@ export class ClaimRequests implements LeaderPart {
     await leader.settled(mark, outcomes.length > 0 ? 0 : idleConfirmationMs)
     if (delayed && !delayed.timer && jobs.length === 0)
       this.#delay.ranOut(leader.clock.monotonicMs())
+    const numbersSteps = true
     const needsState = (hasState && request.followers === undefined) || undefined
     return { outcomes, jobs, revoked, skipped, stepped, stopping, lockMs, numbersSteps, needsState }
   }

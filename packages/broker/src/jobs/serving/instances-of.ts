@@ -1,10 +1,8 @@
 // Reads from the metadata which instances the cluster of a store can lose.
 
-import { levels } from '@klamm/protocol/levels'
 import { type BrokerLayers, brokerValue } from '../../config/effective.ts'
 import { storedAutopilot } from '../../metadata/autopilot/stored.ts'
 import { demotedBrokers, type MetadataImage } from '../../metadata/index.ts'
-import { klammVersion } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { Instances } from '../state/instances.ts'
 
@@ -19,7 +17,6 @@ export function instancesOf(
   const holdMs = Number(brokerValue('klamm.interrupted.job.hold.ms', layers))
   const count = cluster.brokers.size
   if (leader === undefined || holdMs === 0 || count < 2) return undefined
-  if (image.featureLevel(klammVersion) < levels.heldJobs) return undefined
   const { stopping = [], away = [] } = storedAutopilot(image).roles ?? {}
   const serving = [...cluster.brokers.keys()].filter(
     id => cluster.isActive(id) && !stopping.includes(id),

@@ -23,11 +23,10 @@ export class MetadataReaders<Reader> {
   }
 
   /** Returns true if some reader is outdated. */
-  changed({ topics, configs, featuresChanged }: MetadataChanges): boolean {
+  changed({ topics, configs }: MetadataChanges): boolean {
     const outdate = (readers: Iterable<Reader> = []): void => {
       for (const reader of readers) this.#outdated.add(reader)
     }
-    if (featuresChanged) outdate(this.#names.keys())
     for (const { before, after } of topics)
       outdate(this.#readers.get((after ?? before)?.name ?? ''))
     for (const { type, name } of configs) {

@@ -68,16 +68,3 @@ function isText(headers: readonly RecordHeader[], name: string): boolean {
   const bytes = headerBytes(headers, name)
   return bytes === undefined || isUtf8(bytes)
 }
-
-/** What a cluster below `levels.admission` reads. */
-export function olderOptionsIn(headers: readonly RecordHeader[], isRouted: boolean): HeaderOptions {
-  const named = headerText(headers, jobHeaders.priority)
-  const advice = 'it needs klamm.version 6; run klamm cluster upgrade'
-  return {
-    priority: values.priority.read(named) || undefined,
-    dedup: isRouted && headerText(headers, jobHeaders.dedup) === '0' ? 0 : undefined,
-    warning:
-      headerText(headers, jobHeaders.options) &&
-      `header ${jobHeaders.options} was ignored: ${advice}`,
-  }
-}

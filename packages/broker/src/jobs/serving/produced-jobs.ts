@@ -23,7 +23,7 @@ import type { ProducedJob } from '../state/adapters.ts'
 import type { StoreRules } from '../state/store.ts'
 import { rulesShape } from './core/requests.ts'
 import { refusalOf } from './core/shapes.ts'
-import { type HeaderOptions, olderOptionsIn, optionsIn } from './option-headers.ts'
+import { type HeaderOptions, optionsIn } from './option-headers.ts'
 
 export interface ProducedRecord {
   readonly offset: number
@@ -34,9 +34,7 @@ export interface ProducedRecord {
   readonly problem?: string
 }
 
-type KeyRules = Pick<StoreRules, 'isOrdered' | 'hasState'> & {
-  readonly has?: Pick<StoreRules['has'], 'admission'>
-}
+type KeyRules = Pick<StoreRules, 'isOrdered' | 'hasState'>
 
 const interpreted: ReadonlySet<string> = new Set([
   jobHeaders.id,
@@ -66,9 +64,7 @@ export function producedJobOf(
   const givenId = headerText(headers, jobHeaders.id)
   const isIdValid = givenId !== undefined && givenId !== '' && givenId.length <= maxJobIdBytes
   const partitions = headerInteger(headers, jobHeaders.partitions) || undefined
-  const options = queue.has?.admission
-    ? optionsIn(headers, isIdValid, queue.isOrdered)
-    : olderOptionsIn(headers, partitions !== undefined)
+  const options = optionsIn(headers, isIdValid, queue.isOrdered)
   const key = options.key === undefined ? record.key : Buffer.from(options.key)
   const rules = rulesOf(record, options, queue)
   const bytes = sizeOf({ key, value, headers })

@@ -3,7 +3,6 @@
 import { declaredConfig, parseSettingsHead, replacedSettings } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
-import { featuresAt } from '@klamm/protocol/levels'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { groupConfigs } from '../../config/group-configs.ts'
@@ -12,7 +11,6 @@ import { hasDefaultRetention, isTrue, numberOf } from '../../config/topic-config
 import { type TickAfter, ticksOf } from '../../cron/cron.ts'
 import { cloneIdOf } from '../../metadata/image/cloned.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
-import { klammVersion } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { never } from '../state/job.ts'
 import type { SourceTopic, StoreRules } from '../state/store.ts'
@@ -69,7 +67,6 @@ export function storeRules(
     retention: { ms: config.retentionMs, bytes: config.retentionBytes },
     partitionCount: count,
     cloneId: cloneIdOf(image, topicId),
-    has: featuresAt(image.featureLevel(klammVersion)),
     settingsRevision: declared?.revision ?? 0,
     replacedSettings: replacedSettings(declared),
     source: partitionIndex === 0 ? sourceOf(image, topicName) : undefined,

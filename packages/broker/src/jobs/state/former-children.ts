@@ -32,7 +32,7 @@ export function formerChildrenOf({ rows }: Store, job: Job): (FormerChild & { na
 
 /** The caller saves the job. */
 export function putFormerChild(store: Store, job: Job, step: string, row: FormerChild): void {
-  if (store.rules.has.undo) writeDetail(store.rows, job, keyOf(job, step), row)
+  writeDetail(store.rows, job, keyOf(job, step), row)
 }
 
 export function deleteFormerChild({ rows }: Store, job: Job, step: string): void {

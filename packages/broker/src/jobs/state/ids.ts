@@ -41,7 +41,7 @@ export function latestUse(store: Store, id: string): Pick<Job, 'number' | 'added
 
 /** Does for a later job in another partition what `nameJob` does for one in this partition. */
 export function yieldId(store: Store, id: string, number: number): void {
-  if (!store.rules.has.storeOwnsIds || latestUse(store, id)?.number !== number) return
+  if (latestUse(store, id)?.number !== number) return
   endReservation(store, id)
   const job = readJob(store, number)
   if (job === undefined) return

@@ -32,7 +32,7 @@ export interface Output {
   /** The last claim that has written, and whether that has ended by suspending the job. */
   start: number
   isSuspended?: boolean | undefined
-  /** From `levels.voidOutput` on. */
+  /** Missing in output that was stored below `klamm.version` 6. */
   spans?: OutputSpans
 }
 
@@ -148,7 +148,7 @@ export interface Extras {
   stateHash?: number | undefined
   /** A later job has taken its id. While it is unfinished, it has an `earlier` row. */
   isEarlier?: boolean | undefined
-  /** From `klamm.version` 7: a later job in another partition has taken its id. */
+  /** A later job in another partition has taken its id. */
   hasYieldedId?: boolean | undefined
   /** A later job replaces it, so it gets no further attempt. */
   isReplaced?: boolean | undefined

@@ -55,7 +55,7 @@ export type Message =
   | { readonly kind: 'arrival'; readonly arrival: Arrival }
   /** The job of a step or a flow was a duplicate of the job `id` in the target. */
   | { readonly kind: 'waiter'; readonly id: string; readonly links: Links }
-  /** In place of `arrival`, below `levels.admission`. */
+  /** In place of `arrival`, while a queue is migrated. */
   | { readonly kind: 'produced'; readonly produced: ProducedJob }
   /** A cancellation or a signal that was kept before the target was a partition of the queue. */
   | { readonly kind: 'keptCancel'; readonly id: string; readonly at: number }
@@ -65,7 +65,7 @@ export type Message =
   | { readonly kind: 'signalled'; readonly id: string; readonly from: number; readonly to: number }
   /** A job that was added at this time replaces the earlier ones with its id. */
   | { readonly kind: 'replace'; readonly id: string; readonly at: number }
-  /** From `klamm.version` 7: a job that replaces none has taken the id at this time. */
+  /** A job that replaces none has taken the id at this time. */
   | { readonly kind: 'idTaken'; readonly id: string; readonly at: number }
   /** The dependency `ref` of the job `id` has ended. */
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }

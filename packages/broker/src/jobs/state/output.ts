@@ -30,7 +30,7 @@ function prefixOf(number: number): string {
   return kinds.output + digits(number)
 }
 
-/** Undefined for a job without output, and for one that has not run since `levels.voidOutput`. */
+/** Undefined for a job without output, and for one that has not run from `klamm.version` 6 on. */
 export function voidOutputOf({ rows, watchers }: Store, job: Job): VoidOutput | undefined {
   const spans = job.extras?.output?.spans
   if (spans === undefined) return undefined
@@ -43,7 +43,7 @@ export function voidOutputOf({ rows, watchers }: Store, job: Job): VoidOutput | 
 
 function trackVoids(store: Store, job: Job): VoidOutput | undefined {
   const output = job.extras?.output
-  if (output !== undefined && output.spans === undefined && store.rules.has.voidOutput) {
+  if (output !== undefined && output.spans === undefined) {
     output.spans = newSpans(output, store.rows.first(`${prefixOf(job.number)}s`) !== undefined)
   }
   return voidOutputOf(store, job)

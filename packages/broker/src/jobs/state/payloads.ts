@@ -76,7 +76,7 @@ export function keyAndHeadersOf(store: Store, job: Job): Omit<JobPayload, 'data'
 export function writePayload(store: Store, number: number, payload: JobPayload<JobData>): number {
   const { data, key, headers } = payload
   const isBare = key === undefined && headers === undefined
-  if (data !== null && data.length >= minReferencedLength && store.rules.has.payloadReferences) {
+  if (data !== null && data.length >= minReferencedLength) {
     const rest = isBare ? '' : JSON.stringify({ key, headers })
     return logLater(store, number, { data, rest })
   }

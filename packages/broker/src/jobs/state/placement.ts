@@ -12,7 +12,7 @@ export function partitionOfKey(key: string, count: number): number {
 
 /** The partition of a job's group, unless that is this one or the job has none. */
 export function otherPartitionOf(store: Store, rules: JobRules | undefined): Target | undefined {
-  if (rules?.group === undefined || !store.rules.has.routing) return undefined
+  if (rules?.group === undefined) return undefined
   const partition = partitionOfKey(rules.group, store.rules.partitionCount)
   return partition === store.address.partition ? undefined : { ...store.address, partition }
 }

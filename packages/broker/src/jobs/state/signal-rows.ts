@@ -8,7 +8,7 @@ import type { Store } from './store.ts'
 
 export interface UnreadSignal {
   readonly name: string
-  /** 0 for a signal that was stored below `levels.replay`, and so before all numbered ones. */
+  /** 0 for a signal that was stored below `klamm.version` 6, and so before all numbered ones. */
   readonly number: number
   readonly value: string
 }
@@ -35,14 +35,11 @@ export function unreadSignals({ rows }: Store, job: Job): [name: string, value: 
 }
 
 /** The caller saves the job. */
-export function keepSignal({ rows, rules }: Store, job: Job, name: string, value: string): void {
+export function keepSignal({ rows }: Store, job: Job, name: string, value: string): void {
   const extras = extrasOf(job)
-  const prefix = prefixOf(job, name)
-  // A client that repeats a signal may know the level before this leader does.
-  const isNumbered = rules.has.replay || extras.signals || rows.get(prefix) !== undefined
-  if (isNumbered) extras.signals = (extras.signals ?? 0) + 1
+  extras.signals = (extras.signals ?? 0) + 1
   charge(job, 1, value.length)
-  writeDetail(rows, job, prefix + (extras.signals ? digits(extras.signals) : ''), value)
+  writeDetail(rows, job, prefixOf(job, name) + digits(extras.signals), value)
 }
 
 /** Removes the oldest signal with this name. The caller takes back its `charge`. */

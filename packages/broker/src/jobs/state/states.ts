@@ -89,7 +89,7 @@ export function unlistJob(store: Store, job: Job): void {
 
 /** From now on, only workers with this version or a higher one get the job. The caller saves it. */
 export function raiseVersion(store: Store, job: Job, version = 0): void {
-  if (version <= versionOf(job) || !store.rules.has.versions) return
+  if (version <= versionOf(job)) return
   if (job.state === 'cancelled') unlistAsSkipped(store, job)
   const isWaiting = job.state === 'waiting'
   if (isWaiting) unlist(store, job)
@@ -264,9 +264,9 @@ function list(store: Store, job: Job): boolean {
 }
 
 /** See `Extras.leftAt`. */
-function noteMove({ kind, rules, nowMs }: Store, job: Job): void {
+function noteMove({ kind, nowMs }: Store, job: Job): void {
   const { state, unlistedFrom: from = state } = job
-  if (from === state || isFinal(state) || !rules.has.jobMoves) return
+  if (from === state || isFinal(state)) return
   if (from === 'waiting' && state === 'active') return
   // A job of BullMQ can be overdue for hours, because it moves only when a worker asks.
   if (from === 'delayed' && state === 'waiting' && !job.hasRecord && !kind.hasOwnWorkers) return
@@ -348,7 +348,7 @@ function enterQueue(store: Store, job: Job): void {
   if (version > versionOf(job)) setMinVersion(job, version)
   if (sectionOf(job) !== '' && isOrderKey(store, groupOf(job))) extrasOf(job).isInOrder = true
   if (job.sequence === 0) takeSequence(store, job)
-  else backdate(store, job, waitingSince(store, job.sequence))
+  else backdate(job, waitingSince(store, job.sequence))
   if (job.hasRecord) return
   job.timestamp = job.at
   job.hasRecord = job.extras?.isProduced === true
@@ -358,11 +358,11 @@ function enterQueue(store: Store, job: Job): void {
   store.oldClients.delayEnded(store, job, 'due')
 }
 
-function backdate({ rules }: Store, job: Job, at: number): void {
+function backdate(job: Job, at: number): void {
   if (at >= job.at) return
   // Such a job has been due for at least that long.
   const isHandedBack = job.unlistedFrom === 'active' && job.attemptsMade === 0
-  if (job.extras && rules.has.jobStatistics && !isHandedBack) job.extras.dueAt ??= job.at
+  if (job.extras && !isHandedBack) job.extras.dueAt ??= job.at
   job.at = at
 }
 

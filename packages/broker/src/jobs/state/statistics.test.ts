@@ -26,11 +26,10 @@ import { newStore, type Store, type StoreOptions } from './store.ts'
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000]
 const startMs = 20_000 * day
 
-function storeOf(keepsStatistics = true): Store {
+function storeOf(): Store {
   const read = (): never => expect.unreachable()
   const rows = new Rows(new PageTree({ read, cache: new PageCache(2 ** 30), utf8 }, undefined))
-  const rules = { has: { jobStatistics: keepsStatistics } }
-  return newStore({ rows, meta: firstMeta(0, 0), rules } as StoreOptions)
+  return newStore({ rows, meta: firstMeta(0, 0) } as StoreOptions)
 }
 
 function add(store: Store, nowMs: number, ...names: string[]): void {
@@ -122,10 +121,3 @@ test.for([hour, 7 * day])(
     expect(usualAt(store.nowMs + 14 * day)).toBe(0)
   },
 )
-
-test('nothing is stored while a broker of 0.3.0 may become the leader', () => {
-  const store = storeOf(false)
-  add(store, startMs, 'send')
-  expect([store.rows.tree.root.length, store.meta.totals.added]).toEqual([0, 1])
-  expect(readStatistics(store, 'hour')).toBeNull()
-})

@@ -117,8 +117,8 @@ export function countRun(store: Store, job: Job, isSuccess: boolean): void {
 }
 
 /** Starts the statistics of a store that has had its jobs since before they were kept. */
-export function startStatistics({ rows, rules, meta, kind, statistics, nowMs }: Store): void {
-  if (statistics.open !== undefined || !rules.has.jobStatistics) return
+export function startStatistics({ rows, meta, kind, statistics, nowMs }: Store): void {
+  if (statistics.open !== undefined) return
   const { waiting, active, delayed } = meta.counts
   const hasJobs = waiting + active > 0 || (kind.hasOwnWorkers && delayed > 0)
   if (hasJobs && rows.get(headKey) === undefined) rows.write(headKey, firstHead(nowMs))
@@ -140,7 +140,6 @@ export function closeStatistics({ statistics }: Store): void {
 
 /** Deletes all figures, and records that they are unknown up to now. */
 export function restartStatistics(store: Store): void {
-  if (!store.rules.has.jobStatistics) return
   store.rows.deleteAll(kinds.statistics)
   store.rows.write(headKey, { ...firstHead(store.nowMs), lostAt: store.nowMs })
   store.statistics.counted.clear()
@@ -157,9 +156,8 @@ export function longestRunMs({ names }: StatisticsHead, name: string, nowMs: num
   return entry ? longestOf(entry, nowMs) : 0
 }
 
-export function readStatistics(store: Store, span: StatisticsSpan): StoreStatistics | null {
-  const { rows, rules, nowMs } = store
-  if (!rules.has.jobStatistics) return null
+export function readStatistics(store: Store, span: StatisticsSpan): StoreStatistics {
+  const { rows, nowMs } = store
   const head = readStatisticsHead(store)
   if (head === undefined || isAhead(head, nowMs)) {
     return { lastMs: intervalStart(nowMs, span), lostAt: head && nowMs, names: [] }
@@ -181,8 +179,7 @@ export function readStatistics(store: Store, span: StatisticsSpan): StoreStatist
 }
 
 /** Adds 1 to a cell, or with `ms` a duration. Returns the name under which it has counted. */
-function count(store: Store, name: string, cell: number, ms?: number): Name | undefined {
-  if (!store.rules.has.jobStatistics) return undefined
+function count(store: Store, name: string, cell: number, ms?: number): Name {
   const open = openAt(store)
   const series = open.byName.get(name) ?? admit(store, open, name)
   series.counted ??= countedOf(store, series.entry.name)

@@ -133,8 +133,8 @@ export function endWait(
 }
 
 /** Progress gives the job all its attempts again. Its handler must not see that in a replay. */
-export function renewAttempts({ rules }: Store, job: Job): void {
-  if (job.attemptsMade > 0 && rules.has.replay) extrasOf(job).attemptsBefore = job.attemptsMade
+export function renewAttempts(job: Job): void {
+  if (job.attemptsMade > 0) extrasOf(job).attemptsBefore = job.attemptsMade
   job.attemptsMade = 0
 }
 

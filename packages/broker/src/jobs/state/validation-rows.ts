@@ -15,9 +15,6 @@ export function keepValidation(
   job: Job,
   { index, value }: JobOperations['keepValidation'][0],
 ): true | JobRefusal {
-  if (!store.rules.has.validations) {
-    return { refused: 'INVALID_REQUEST', message: 'keepValidation needs klamm.version 7' }
-  }
   const key = detailKey(job.number, 'validation', digits(job.start) + digits(index))
   if (store.rows.get(key) !== undefined) return true
   const length = (job.extras?.validationsLength ?? 0) + Math.max(minLength, value.length)

@@ -60,7 +60,6 @@ export class RulesScript {
     const [cluster, { clock }] = [this.#cluster, this.#cluster]
     const ms = (key: string) => Number(parseValue(command.string(key, '0')))
     if (command.name === 'start' || command.name === 'queue') {
-      if (command.has('level')) cluster.setLevel(command.number('level'))
       const [name, count] = [command.string('name', 'q'), command.number('partitions', 1)]
       cluster.configure(name, count, textsOf(command))
     } else if (command.name === 'advance') cluster.advance(ms('by'))
@@ -69,6 +68,7 @@ export class RulesScript {
       clock.pendingJumpMs = ms('pending')
       if (ms('jump') > 0) clock.jumpedMs = clock.monotonicMs
     } else if (command.name === 'network') cluster.isConnected = command.boolean('up')
+    else if (command.name === 'load') this.#storeOf(command).load(command.string('rows'))
     else if (command.name === 'instances') {
       const all = { count: 3, serving: [1, 2, 3], voters: [1, 2, 3], isr: [1, 2, 3], minIsr: 2 }
       const healthy: Instances = { ...all, holdMs: 600_000, demoted: [], away: [] }

@@ -3,7 +3,7 @@
 import { assert, present } from '@klamm/base'
 import { jobStates } from '@klamm/protocol/jobs'
 import { topicConfig } from '../../config/topic-config.ts'
-import { brokerLayers, klammVersion, type MetadataRecord } from '../../metadata/index.ts'
+import { brokerLayers, type MetadataRecord } from '../../metadata/index.ts'
 import { TestCluster } from '../../metadata/testing/test-cluster.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { endIdCheck, startIdCheck } from '../rules/id-checks.ts'
@@ -67,10 +67,6 @@ export class ScriptCluster {
     for (let partition = existing ?? 0; partition < partitionCount; partition++) {
       this.stores.set(nameOf({ topic, partition }), new ScriptStore(this, { topic, partition }))
     }
-  }
-
-  setLevel(level: number): void {
-    this.#apply([{ kind: 'featureLevel', name: klammVersion, level }])
   }
 
   /** The fields of a partition that say which it is, and its configs. */

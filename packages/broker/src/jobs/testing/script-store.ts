@@ -2,6 +2,7 @@
 // `StoreLeader` does, but synchronously, and its log is an array.
 
 import { Buffer } from 'node:buffer'
+import { readFileSync } from 'node:fs'
 import { assert, present, seededRandom } from '@klamm/base'
 import type { JobData } from '@klamm/protocol/jobs'
 import { oldClients } from '../old-clients/core/old-clients.ts'
@@ -97,6 +98,13 @@ export class ScriptStore {
       repairStep(store, store.meta.repair)
       this.#commit()
     }
+  }
+
+  load(name: string): void {
+    const all = JSON.parse(readFileSync(new URL('./old-rows.json', import.meta.url), 'utf8'))
+    const rows = Object.entries(present(all[name], 'old-rows.json must have the name'))
+    this.#commits.push(Buffer.from(`${rows.flat().join('\n')}\n`))
+    this.failOver([])
   }
 
   #load(): Store {
