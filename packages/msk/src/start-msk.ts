@@ -197,10 +197,10 @@ function checked(options: MskOptions): z.output<typeof optionsSchema> {
   )
 }
 
-async function lockHome(home: string): Promise<AsyncDisposable> {
+async function lockHome(home: string): Promise<Disposable> {
   await mkdir(home, { recursive: true, mode: 0o700 })
   try {
-    return await lockDirectory(home)
+    return lockDirectory(home)
   } catch (error) {
     if (!(error instanceof StorageError)) throw error
     const inUse = `${home} is in use by another MSK server; stop it, or choose another --home`

@@ -59,7 +59,7 @@ export interface Finding {
 
 export interface CodedNotice extends HealthNotice, Finding {}
 
-/** A notice from DescribeCluster, or from a broker before 0.8.0, has no code. */
+/** A notice from DescribeCluster has no code. */
 export type ReceivedNotice = HealthNotice & Partial<Finding>
 
 export function messagesOf(findings: readonly Finding[]): string[] {

@@ -18,8 +18,7 @@ const DefaultPrincipalData = dataSchema({
      * A Klamm extension for a user whose TLS certificate yields two names, one in Kafka's format
      * and an alias in OpenSSL's format. Null for all other users.
      *
-     * This field holds the name in Kafka's format. The alias has to go in `name`, because during a
-     * rolling upgrade an older controller reads only `name` and expects the alias.
+     * This field holds the name in Kafka's format. `name` then holds the alias.
      */
     primaryName: nullableString({ tag: 10_000, default: null }),
   },

@@ -130,7 +130,7 @@ export function checkChange(
 export function withoutSecrets(spec: ProvisionSpec): Omit<ProvisionSpec, 'users'> {
   const { users = [], config = {}, ...others } = spec
   const shown = Object.entries(config).flatMap(([name, value]) => {
-    // The MSK server passes it at each start, and 0.6.0 would reject a stored spec that has it.
+    // The MSK server passes it at each start.
     if (name === 'klamm.queue.warning') return []
     if (!isSecretConfig(name)) return [[name, value] as const]
     return isRejected(name, value) ? [[name, hiddenValue] as const] : []

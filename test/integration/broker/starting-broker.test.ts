@@ -46,7 +46,6 @@ test('a starting broker answers no request from its stale metadata', async () =>
   }
   const requests: ((client: RawClient) => Promise<unknown>)[] = [
     client => client.ask(ApiVersions, 3, software('librdkafka', '2.16.2')),
-    client => client.ask(ApiVersions, 3, software('klamm', '0.1.0')),
     client => client.ask(Metadata, 1, { topics: null }),
     client => client.ask(DescribeCluster, 0, {}),
   ]

@@ -18,7 +18,7 @@ const source = (path: string): string =>
 /** For each kind of process, the source code of an expression that locks the directory. */
 const openers = {
   broker: `new (await import(${source('broker/src/storage/engine/data-directory.ts')})).DataDirectory(directory, 'os')`,
-  cluster: `await (await import(${source('base/src/node/process-lock.ts')})).lockDirectory(directory)`,
+  cluster: `(await import(${source('base/src/node/process-lock.ts')})).lockDirectory(directory)`,
   reader: `(await import(${source('broker/src/storage/engine/lmdb-reader.ts')})).openLmdbReader(directory)`,
 }
 

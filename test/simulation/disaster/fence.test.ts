@@ -103,7 +103,7 @@ test('an empty broker adopts a generation, but only until it has connected', asy
   expect(empty.store.read()).toEqual({ lineage: a, fencedBy: a + b })
 })
 
-test('earlier releases, and the clients of an old instance, are rejected', async () => {
+test('brokers without a generation, and the clients of an old instance, are rejected', async () => {
   const { broker, hosts, settle, world } = newWorld()
   const recovered = await broker(1, a)
   const env = world.node('old').start()

@@ -1,13 +1,12 @@
 // Bugs in the routing and deduplication of the records that Kafka producers send to a queue.
 
-import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import { uncheckedIds } from '../../../packages/broker/src/jobs/state/outbox.ts'
 import { digits } from '../../../packages/broker/src/jobs/table/core/key-parts.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { simulateRecords } from '../jobs/records.ts'
 import { Violation } from '../violation.ts'
-import { bug } from './job-stores.ts'
+import { bug, keepingArrivals } from './job-stores.ts'
 import { type Mutation, method, type Undo } from './mutation.ts'
 
 function recordBug(invariant: string, name: string, what: string, apply: () => Undo): Mutation {
@@ -19,16 +18,11 @@ function recordBug(invariant: string, name: string, what: string, apply: () => U
 }
 
 export const jobRecordMutations: readonly Mutation[] = [
-  bug('JOB-45', 'record-stays', 'a job stays in the partition that its producer has chosen', () =>
-    method(StoreLeader.prototype, 'change', original => {
-      return function (this: StoreLeader, work) {
-        this.store.rules = {
-          ...this.store.rules,
-          has: { ...this.store.rules.has, admission: false },
-        }
-        return original.call(this, work) as never
-      }
-    }),
+  bug(
+    'JOB-45',
+    'record-stays',
+    'a job stays in the partition that its producer has chosen',
+    keepingArrivals,
   ),
   recordBug('JOB-45', 'overtakes', 'a record passes one whose id is being checked', () =>
     method(Rows.prototype, 'first', original => {

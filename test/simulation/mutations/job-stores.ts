@@ -9,6 +9,7 @@ import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-lea
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import type { Store } from '../../../packages/broker/src/jobs/state/store.ts'
 import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
+import { digits, quoted } from '../../../packages/broker/src/jobs/table/core/key-parts.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
 import { simulateNames } from '../jobs/names.ts'
@@ -17,6 +18,7 @@ import { simulateJobs } from '../jobs/simulation.ts'
 import { upgradeUnderLoad } from '../jobs/upgrade-load.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method, type Undo } from './mutation.ts'
+import { together } from './patching.ts'
 
 export function bug(invariant: string, name: string, what: string, apply: () => Undo): Mutation {
   const hunt = async (seed: number): Promise<Error | undefined> => {
@@ -72,6 +74,23 @@ export function beforeWork(change: (store: Store) => void): () => Undo {
         return original.call(this, work) as T
       }
     })
+}
+
+/** A store sends the jobs that belong to another partition to itself. */
+export function keepingArrivals(): Undo {
+  const owners = new WeakMap<Rows, Store>()
+  return together(
+    beforeWork(store => void owners.set(store.rows, store))(),
+    method(Rows.prototype, 'write', original => {
+      return function (key, value) {
+        const own = owners.get(this)?.address
+        if (own === undefined || key[0] !== kinds.outbox || !Object(value).arrival?.routedBy)
+          return original.call(this, key, value)
+        const prefix = kinds.outbox + quoted(own.topic) + digits(own.partition)
+        return original.call(this, prefix + key.slice(prefix.length), value)
+      }
+    }),
+  )
 }
 
 export const jobStoreMutations: readonly Mutation[] = [
@@ -165,9 +184,13 @@ export const jobStoreMutations: readonly Mutation[] = [
     'JOB-5',
     'retry-is-not-reported',
     'a job does not wait for a dependency that is retried',
-    beforeWork(store => {
-      store.rules = { ...store.rules, has: { ...store.rules.has, dependencyRetries: false } }
-    }),
+    () =>
+      method(Rows.prototype, 'write', original => {
+        return function (key, value) {
+          const isRetry = key[0] === kinds.outbox && Object(value).kind === 'retried'
+          return original.call(this, key, isRetry ? { ...Object(value), id: 'none' } : value)
+        }
+      }),
   ),
   bug('JOB-7', 'ends-share-a-number', 'the end of a step does not get the next number', () =>
     method(Rows.prototype, 'write', original => {
@@ -241,12 +264,7 @@ export const jobStoreMutations: readonly Mutation[] = [
     'JOB-13',
     'stale-count-is-trusted',
     'a job stays where a client with an old partition count has sent it',
-    beforeWork(store => {
-      store.rules = {
-        ...store.rules,
-        has: { ...store.rules.has, routing: false, admission: false },
-      }
-    }),
+    keepingArrivals,
   ),
   upgradeBug('revives-jobs', 'the jobs that finished behind an unfinished one run again', () =>
     method(Rows.prototype, 'write', original => {

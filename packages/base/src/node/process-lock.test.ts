@@ -1,7 +1,7 @@
 // Tests that only one process at a time can lock a directory, and that a kill frees the lock.
 
 import { once } from 'node:events'
-import { symlinkSync } from 'node:fs'
+import { readdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { spawn, temporaryDirectory } from '../testing/fixture.ts'
@@ -9,24 +9,24 @@ import { lockDirectory } from './process-lock.ts'
 
 const inUse = { name: 'StorageError', code: 'inUse' }
 
-test('a locked directory cannot be locked again, even through a symlink', async () => {
+test('a locked directory cannot be locked again, even through a symlink', () => {
   const directory = temporaryDirectory()
   const alias = join(temporaryDirectory(), 'alias')
   symlinkSync(directory, alias)
-  const lock = await lockDirectory(directory)
-  await expect(lockDirectory(directory)).rejects.toMatchObject(inUse)
-  await expect(lockDirectory(alias)).rejects.toMatchObject(inUse)
-  await lock[Symbol.asyncDispose]()
-  const again = await lockDirectory(alias)
-  await again[Symbol.asyncDispose]()
-  await again[Symbol.asyncDispose]()
+  const lock = lockDirectory(directory)
+  expect(() => lockDirectory(directory)).toThrow(expect.objectContaining(inUse))
+  expect(() => lockDirectory(alias)).toThrow(expect.objectContaining(inUse))
+  lock[Symbol.dispose]()
+  const again = lockDirectory(alias)
+  again[Symbol.dispose]()
+  again[Symbol.dispose]()
 })
 
-test('locks different directories independently and creates missing ones', async () => {
+test('locks different directories independently and creates missing ones', () => {
   const parent = temporaryDirectory()
-  await using first = await lockDirectory(join(parent, 'a', 'b'))
-  await using second = await lockDirectory(join(parent, 'a', 'c'))
-  expect(first.directory).not.toBe(second.directory)
+  using _first = lockDirectory(join(parent, 'a', 'b'))
+  using _second = lockDirectory(join(parent, 'a', 'c'))
+  expect(readdirSync(join(parent, 'a')).sort()).toEqual(['b', 'c'])
 })
 
 test('the lock is released when its process is killed', async () => {
@@ -34,16 +34,16 @@ test('the lock is released when its process is killed', async () => {
   const module = new URL('./process-lock.ts', import.meta.url).href
   const program = `
     const { lockDirectory } = await import(${JSON.stringify(module)})
-    await lockDirectory(${JSON.stringify(directory)})
+    lockDirectory(${JSON.stringify(directory)})
     process.stdout.write('locked')
     setInterval(() => {}, 1000)`
   const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
   await once(child.stdout, 'data')
-  await expect(lockDirectory(directory)).rejects.toMatchObject(inUse)
+  expect(() => lockDirectory(directory)).toThrow(expect.objectContaining(inUse))
   child.kill('SIGKILL')
   await once(child, 'exit')
-  const lock = await lockDirectory(directory)
-  await lock[Symbol.asyncDispose]()
+  const lock = lockDirectory(directory)
+  lock[Symbol.dispose]()
 })

@@ -109,7 +109,7 @@ function handlerOf(serve: Serve) {
       return {
         throttleTimeMs: 0,
         errorCode: errorCodes.NONE,
-        // Without an error, the message is a warning. Clients before 0.7.0 ignore it.
+        // Without an error, the message is a warning.
         errorMessage: needs.staticConfigs.get('klamm.queue.warning') ?? null,
         partitionCount,
         body,

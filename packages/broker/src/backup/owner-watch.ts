@@ -52,7 +52,7 @@ export class OwnerWatch {
 
   /** Call it before `round` runs. `isLast` says that no other round may follow. */
   async beforeRound(round: Round, isLast: boolean, signal: AbortSignal): Promise<void> {
-    // An owner of release 0.3.0 reports nothing, so the last point is written in any case.
+    // Another owner may not have reported yet, so the last point is written in any case.
     if (isLast) this.#manifests.outdate()
     if (!isLast && this.#clock.monotonicMs() < this.#dueMs) return
     const skip = (error: unknown): Promise<void> => this.#skipCorrupt(error, signal)

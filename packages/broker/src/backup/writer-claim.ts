@@ -267,7 +267,7 @@ export class WriterClaim {
     const names = await history.manifests(signal)
     const newest = names.at(-1)
     const next = succession(entry, self, newest)
-    // A controller of an earlier release does not answer, but its points show that it runs.
+    // Points show that a controller runs, also if it does not answer.
     const isSilent = asked !== undefined && textOf(asked.newest) === textOf(newest)
     if (!holdsLease && (isCopy || (next.silenceMs > 0 && !isSilent))) {
       await this.#append({ ...entry, askedBy: place.name }, signal)

@@ -86,8 +86,7 @@ export function brokerSynonymOf(topicConfigName: string): string | undefined {
  * the brokers at startup.
  *
  * Some configs can be changed at run time, but the change has no effect in Klamm. This returns
- * false for those configs. During a rolling upgrade the controller may still run an older release,
- * which would reject a request to change them.
+ * false for those configs.
  */
 export function isLiveConfig(name: string): boolean {
   const update = staticBrokerDefinitions.get(name)?.update

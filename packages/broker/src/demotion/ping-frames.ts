@@ -46,10 +46,9 @@ export function decodePing(frame: Uint8Array): Ping | Pong | undefined {
   const head = { ...pong, isInUse: next() === 1, demotedAtOffset: next() }
   const own = { busyPercent: next(), cpu: reading(), disk: reading() }
   const length = next()
-  if (!isValid || count < counts.ping + length * counts.link) return undefined
+  if (!isValid || count <= counts.ping + length * counts.link) return undefined
   const links = Array.from({ length }, () => ({ peerId: next(), shortestMs: next(), ...reading() }))
-  // Releases before 0.6.0 do not send this number, and always compare.
-  const wantsComparison = read === count || next() === 1
+  const wantsComparison = next() === 1
   const lease = read < count && next() === 1 && { lacksLease: true }
   return isValid
     ? { ...head, wantsComparison, measurements: { ...own, ...lease, links } }

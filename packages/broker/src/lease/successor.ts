@@ -174,8 +174,8 @@ async function downloadBulk(
     if (found.point === undefined || isSame(found.point.name, point.name)) return found
     if (found.point.name.isLeased === true) continue
     log.warn(
-      'waiting for an instance that writes to the backup and cannot hand over: stop it. It is ' +
-        'of release 0.3.0, or has no backup.restoreIfEmpty',
+      'waiting for an instance that writes to the backup and cannot hand over: stop it. It ' +
+        'has no backup.restoreIfEmpty',
       { point: found.point.timeText },
     )
   }

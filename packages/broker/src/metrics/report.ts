@@ -64,15 +64,14 @@ export interface BrokerReport {
   readonly groups: readonly GroupReport[]
   /**
    * Reports on scheduled jobs. The jobs are stored in partitions, and there is one report for each
-   * such partition that this broker leads. Absent if the broker runs an earlier release.
+   * such partition that this broker leads.
    */
-  readonly schedules?: readonly ScheduleReport[]
-  /** The share partitions in memory. Absent if the broker runs an earlier release. */
-  readonly sharePartitions?: readonly SharePartitionReport[]
-  /** This broker's replicas of job stores. Absent if it runs an earlier release. */
-  readonly jobStores?: readonly JobStoreReport[]
-  /** Absent if the broker runs an earlier release. */
-  readonly memory?: MemoryReport
+  readonly schedules: readonly ScheduleReport[]
+  /** The share partitions in memory. */
+  readonly sharePartitions: readonly SharePartitionReport[]
+  /** This broker's replicas of job stores. */
+  readonly jobStores: readonly JobStoreReport[]
+  readonly memory: MemoryReport
   /** Absent without a backup. */
   readonly backup?: BackupStatus
   /** Absent if the autopilot is off. */
@@ -82,17 +81,15 @@ export interface BrokerReport {
   }
   /** Why this broker has had no controller for seconds, and what to do. */
   readonly noController?: string | undefined
-  /** The brokers whose clocks differ. Absent if the broker runs an earlier release. */
-  readonly clockSkews?: readonly ClockSkew[]
-  /** Absent if the broker runs an earlier release. */
-  readonly demoted?: readonly DemotedBroker[]
+  /** The brokers whose clocks differ. */
+  readonly clockSkews: readonly ClockSkew[]
+  readonly demoted: readonly DemotedBroker[]
   /** Whether replicas that are out of sync leave an application ready, due to a demotion. */
   readonly staysReady?: boolean
   /** Set if feature levels lag behind the brokers' release. */
   readonly upgradeWarning?: string | undefined
-  /** Both are absent if the broker runs an earlier release. */
-  readonly notices?: readonly ReceivedNotice[]
-  readonly certificates?: readonly CertificateReport[]
+  readonly notices: readonly ReceivedNotice[]
+  readonly certificates: readonly CertificateReport[]
   readonly quorum: QuorumReport
   /** Number of unclean elections that made this broker a leader. */
   readonly uncleanElections: number
@@ -104,7 +101,6 @@ export interface BrokerReport {
     readonly usedBytes: number
     /** Whether produce requests are rejected for lack of disk space. */
     readonly isFull: boolean
-    /** Missing before 0.8.0. */
     readonly reads?: Readonly<
       Record<'count' | 'bytes' | 'waitMs' | 'blockingCount' | 'blockingMs', number>
     >
@@ -207,7 +203,7 @@ export interface JobStoreReport {
 
 export interface GroupReport {
   readonly groupId: string
-  /** The group type, as ListGroups returns it. Absent if the broker runs an earlier release. */
+  /** The group type, as ListGroups returns it. */
   readonly type?: string
   readonly state?: string
   readonly members: number
@@ -268,10 +264,10 @@ export interface ClusterReport {
   readonly offline: Partitions
   readonly underMinIsr: Partitions
   readonly underReplicated: Partitions
-  /** Those that lost their last complete replica. Absent if the broker runs an earlier release. */
-  readonly lost?: Partitions
-  /** Those with fewer replicas than the default. Absent if the broker runs an earlier release. */
-  readonly fewReplicas?: Partitions
+  /** Those that lost their last complete replica. */
+  readonly lost: Partitions
+  /** Those with fewer replicas than the default. */
+  readonly fewReplicas: Partitions
 }
 
 export interface Partitions {

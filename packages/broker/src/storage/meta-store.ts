@@ -15,7 +15,7 @@ export const formatVersion = 2
 const journalFormatVersion = 3
 
 const environmentName = 'meta'
-/** Never has the clean shutdown marker. Releases up to 0.3.0 ignore it. */
+/** Never has the clean shutdown marker. */
 const copyName = 'meta-copy'
 /** The copy is not created with less free space, because a failed write stops the broker. */
 const minFreeBytesForCopy = 1024 * 1024

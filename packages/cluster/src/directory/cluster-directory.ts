@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ConfigError, StorageError } from '@klamm/base/env'
-import { lockDirectory, type ProcessLock } from '@klamm/base/node'
+import { lockDirectory } from '@klamm/base/node'
 import { readWithCopy, repairWithCopy, writeWithCopy } from '@klamm/node/directory/copied-file'
 import { isFirstStart, isUnused, markFirstStart } from '@klamm/node/directory/first-start'
 import { forgetRestored, readRestored } from '@klamm/node/directory/restored'
@@ -43,9 +43,9 @@ export class ClusterDirectory implements AsyncDisposable {
   readonly path: string
   /** The contents of cluster.json at the time the directory was opened. */
   readonly record: ClusterRecord
-  readonly #lock: ProcessLock
+  readonly #lock: Disposable
 
-  private constructor(path: string, record: ClusterRecord, lock: ProcessLock) {
+  private constructor(path: string, record: ClusterRecord, lock: Disposable) {
     this.path = path
     this.record = record
     this.#lock = lock
@@ -62,7 +62,7 @@ export class ClusterDirectory implements AsyncDisposable {
     fresh: () => ClusterRecord,
   ): Promise<ClusterDirectory> {
     makeDirectory(path)
-    const lock = await acquireLock(path)
+    const lock = acquireLock(path)
     try {
       const record =
         (await readClusterRecord(path)) ?? adopt(path, spec) ?? (await create(path, fresh()))
@@ -71,7 +71,7 @@ export class ClusterDirectory implements AsyncDisposable {
       forgetRestored(path)
       return new ClusterDirectory(path, record, lock)
     } catch (error) {
-      await lock[Symbol.asyncDispose]()
+      lock[Symbol.dispose]()
       throw error
     }
   }
@@ -82,7 +82,7 @@ export class ClusterDirectory implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#lock[Symbol.asyncDispose]()
+    this.#lock[Symbol.dispose]()
   }
 }
 
@@ -94,9 +94,9 @@ function makeDirectory(path: string): void {
   }
 }
 
-async function acquireLock(path: string): Promise<ProcessLock> {
+function acquireLock(path: string): Disposable {
   try {
-    return await lockDirectory(path)
+    return lockDirectory(path)
   } catch (error) {
     if (!(error instanceof StorageError)) throw error
     if (error.code !== 'inUse') throw new ConfigError(error.message, { cause: error })

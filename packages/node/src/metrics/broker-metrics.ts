@@ -151,11 +151,11 @@ const controller: Metrics = {
   ),
   klamm_lost_partitions: controllerGauge(
     'Partitions that lost their last complete replica; reported by the active controller only',
-    ({ cluster }) => cluster.lost?.count ?? 0,
+    ({ cluster }) => cluster.lost.count,
   ),
   klamm_partitions_below_default_replicas: controllerGauge(
     'Partitions with fewer replicas than the default; reported by the active controller only',
-    ({ cluster }) => cluster.fewReplicas?.count ?? 0,
+    ({ cluster }) => cluster.fewReplicas.count,
   ),
   kafka_controller_kafkacontroller_activebrokercount: controllerGauge(
     'Unfenced brokers; reported by the active controller only',

@@ -107,7 +107,7 @@ const committed = oncePerScrape((reports): readonly Committed[] => {
   const groups = groupsOf(reports)
   if (groups.length === 0) return []
   const logs = logsOf(reports)
-  const stores = new Set(reports.flatMap(({ jobStores = [] }) => jobStores.map(each => each.topic)))
+  const stores = new Set(reports.flatMap(({ jobStores }) => jobStores.map(each => each.topic)))
   return groups.flatMap(({ groupId, offsets }) =>
     offsets.map(({ topic, partition, offset }) => {
       const log = stores.has(topic) ? undefined : logs.get(topic)?.get(partition)

@@ -111,7 +111,7 @@ test('every reason has a code of its own, and every code has a reason', () => {
   expect([...found].sort()).toEqual(declared.sort())
 })
 
-test('the notice of an earlier release is counted too', () => {
+test('a notice without a code is counted too', () => {
   const report = reportWith({ notices: [{ message: 'old', isDegrading: true }] })
   expect(seriesOf(stateOf(report))).toEqual([{ code: 'other', count: 1 }])
 })

@@ -86,7 +86,7 @@ export function readinessFindings(state: NodeState): Finding[] {
   const isPiloted = autopilot !== undefined && autopilot.brokers.length > 0
   const behind = report.replicas.filter(each => !each.isInSync && !(isPiloted && each.isBeingAdded))
   if (behind.length > 0 && !(hasApplication && report.staysReady)) {
-    const demotion = report.demoted?.find(each => each.brokerId === report.brokerId)
+    const demotion = report.demoted.find(each => each.brokerId === report.brokerId)
     if (demotion !== undefined) add('slow_broker', demotionProblem(demotion))
     // The user's own topics come before internal ones.
     behind.sort((a, b) => Number(a.topic.startsWith('__')) - Number(b.topic.startsWith('__')))
@@ -152,7 +152,7 @@ export function clusterVerdict(states: readonly NodeState[]): Verdict {
   )
   // An open broker repeats its host's warning, for clients.
   const notices = reports
-    .flatMap(each => each.notices ?? [])
+    .flatMap(each => each.notices)
     .filter(({ message }) => !warnings.some(each => message.endsWith(each.message)))
   const { status, reasons } = healthOf({ ...facts, notices, noController: latest.noController })
   const minor = [warningFindings({ ...latest, notices }), ...reports.map(storeWarnings)].flat()
@@ -167,7 +167,7 @@ export function clusterVerdict(states: readonly NodeState[]): Verdict {
 }
 
 /** Of the queues and subscriptions that this broker leads. */
-function storeWarnings({ jobStores = [] }: NodeReport): Finding[] {
+function storeWarnings({ jobStores }: NodeReport): Finding[] {
   return jobStores.flatMap(({ topic, jobs }) => {
     if (jobs === undefined) return []
     const [name, { subscription, workers }] = [queueNameOf(topic), jobs]

@@ -75,7 +75,7 @@ export const ownMetrics: Metrics = {
   klamm_broker_clock_offset_seconds: perBroker(
     'gauge',
     'How far the clock of the broker is ahead of the others; 0 while they agree within 10 s',
-    ({ brokerId, clockSkews = [] }) =>
+    ({ brokerId, clockSkews }) =>
       (clockSkews.find(each => each.brokerId === brokerId)?.offsetMs ?? 0) / 1_000,
   ),
   klamm_certificate_expiry_timestamp_seconds: perBroker(
@@ -92,7 +92,7 @@ export const ownMetrics: Metrics = {
   klamm_demoted_broker: perBroker(
     'gauge',
     '1 for each broker that is demoted for being much slower than the others',
-    ({ demoted = [] }) =>
+    ({ demoted }) =>
       demoted.map(({ brokerId, host, cause }) => {
         return { labels: { demoted: brokerId, demoted_host: host, cause }, value: 1 }
       }),
@@ -203,7 +203,7 @@ export const ownMetrics: Metrics = {
   ),
 }
 
-function certificateSamples({ certificates = [] }: NodeReport, time: 'validToMs' | 'warnFromMs') {
+function certificateSamples({ certificates }: NodeReport, time: 'validToMs' | 'warnFromMs') {
   return certificates.map(({ listener, role, subject, [time]: ms }) => {
     return { labels: { listener, role, subject }, value: Math.floor(ms / 1_000) }
   })

@@ -14,7 +14,7 @@ import type { NodeReport } from './node-report.ts'
 type Jobs = NonNullable<NonNullable<NodeReport['jobStores']>[number]['jobs']>
 
 function perPartition(type: Metric['type'], help: string, of: (jobs: Jobs) => number): Metric {
-  return perBroker(type, help, ({ jobStores = [] }) =>
+  return perBroker(type, help, ({ jobStores }) =>
     jobStores.flatMap(({ topic, partition, jobs }) =>
       jobs === undefined ? [] : { labels: { topic, partition }, value: of(jobs) },
     ),
@@ -25,7 +25,7 @@ function perSubscription(
   help: string,
   valueIn: (subscription: NonNullable<Jobs['subscription']>) => number,
 ): Metric {
-  return perBroker('gauge', help, ({ jobStores = [] }) =>
+  return perBroker('gauge', help, ({ jobStores }) =>
     jobStores.flatMap(({ topic, jobs }) =>
       jobs?.subscription ? { labels: { topic }, value: valueIn(jobs.subscription) } : [],
     ),
@@ -39,7 +39,7 @@ function perPartitionBy(
   help: string,
   of: (jobs: Jobs) => Readonly<Record<string, number>>,
 ): Metric {
-  return perBroker(type, help, ({ jobStores = [] }) =>
+  return perBroker(type, help, ({ jobStores }) =>
     jobStores.flatMap(({ topic, partition, jobs }) =>
       Object.entries(jobs === undefined ? {} : of(jobs)).map(([name, value]) => {
         return { labels: { topic, partition, [label]: name }, value }
@@ -57,7 +57,7 @@ function perName(
   help: string,
   of: (figures: Figures, labels: Sample['labels']) => Sample[],
 ): Metric {
-  return perBroker(type, help, ({ jobStores = [] }) =>
+  return perBroker(type, help, ({ jobStores }) =>
     jobStores.flatMap(({ topic, partition, jobs }) =>
       (jobs?.byName ?? []).flatMap(([name, cells]) =>
         of(addCells(new Map(), cells), { topic, partition, name }),

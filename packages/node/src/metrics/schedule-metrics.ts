@@ -12,7 +12,7 @@ function perPartition(
   help: string,
   of: (report: ScheduleReport) => number,
 ): Metric {
-  return perBroker(type, help, ({ schedules = [] }) =>
+  return perBroker(type, help, ({ schedules }) =>
     schedules.map(each => {
       return { labels: { topic: each.topic, partition: each.partition }, value: of(each) }
     }),

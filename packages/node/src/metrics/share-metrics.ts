@@ -12,7 +12,7 @@ type ShareReport = Omit<Reported, 'records' | 'events'> & {
 }
 
 /** A job store has the series that apply to it, so that alerts on a queue outlast its upgrade. */
-function sharesOf({ sharePartitions = [], jobStores = [] }: NodeReport): ShareReport[] {
+function sharesOf({ sharePartitions, jobStores }: NodeReport): ShareReport[] {
   const stores = new Set(jobStores.map(({ topic }) => topic))
   const ofStores = jobStores.flatMap(({ topic, partition, jobs }) => {
     if (jobs === undefined) return []

@@ -1,6 +1,5 @@
 // The handshake of a guest: someone who has the peers' credentials, but need not have a broker id
-// or know the cluster id. That is an instance that wants to join, or a client. Releases before
-// 0.3.0 close such a connection.
+// or know the cluster id. That is an instance that wants to join, or a client.
 
 import type { Address, ByteStream, Clock, Network } from '@klamm/base/env'
 import { DecodeError } from '@klamm/protocol'

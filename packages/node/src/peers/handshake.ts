@@ -14,9 +14,6 @@ const formatVersion = 1
 /**
  * A client that connects to the inter-broker port sends this value as its handshake version. A
  * broker sends `formatVersion`, so the receiver can tell the two apart.
- *
- * A separate flag would not be safe. Older brokers do not expect clients on this port, so they
- * would ignore the flag and mistake the client for a broker. They do reject an unknown version.
  */
 const clientFormat = 'client-1'
 
@@ -60,7 +57,7 @@ export interface Greeting extends GenerationClaim {
    * switches to the Kafka client protocol.
    */
   readonly isClient?: boolean
-  /** Absent from releases before 0.4.0. */
+  /** Absent from a client. */
   readonly run?: Run | undefined
   /** In the reply to a broker that does not listen yet: where its id is registered and unfenced. */
   readonly servingAt?: (Address & { readonly kind: 'tcp' }) | undefined

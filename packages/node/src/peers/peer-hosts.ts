@@ -365,8 +365,8 @@ export class PeerHosts implements Network {
         this.#certificateError(brokerId, stream) === undefined
       stream.destroy()
       if (!isPeer || !this.#hasOwnId(greeting) || greeting.run?.token === run.token) return 'other'
-      // A copy that waits for its original gives way. An earlier release states no age.
-      return greeting.run?.isRefused ? 'other' : (greeting.run ?? { token: '', ageMs: 0 })
+      // A copy that waits for its original gives way.
+      return greeting.run === undefined || greeting.run.isRefused ? 'other' : greeting.run
     } catch (error) {
       if (!(error instanceof NetworkError) && !signal.aborted) throw error
       return error instanceof NetworkError && error.code === 'refused' ? 'refused' : 'silent'

@@ -67,24 +67,19 @@ export class SameIdWatch {
 
   /**
    * Call after an exchange of greetings with the same id. Both sides compare the same two ages, so
-   * only one stops. A process of an earlier release states no age, and never stops.
+   * only one stops.
    */
   met(own: Run, theirs: Greeting, role: 'caller' | 'called'): void {
     const { brokerId, address, run } = theirs
-    if (run?.token === own.token) return
+    if (run === undefined || run.token === own.token) return
     const where = addressText(address)
-    // Against an unknown age, only a process that does not listen yet gives way.
-    const theirAgeMs = run?.ageMs ?? 0
-    const isYounger = role === 'caller' ? own.ageMs <= theirAgeMs : own.ageMs < theirAgeMs
+    const isYounger = role === 'caller' ? own.ageMs <= run.ageMs : own.ageMs < run.ageMs
     // A copy that waits for its original gives way, although it has started first.
-    if (!own.isRefused === !run?.isRefused ? isYounger : own.isRefused) {
+    if (!own.isRefused === !run.isRefused ? isYounger : own.isRefused) {
       this.#replaced.abort(new ConfigError(idTakenText(brokerId, address)))
       return
     }
-    const message =
-      run === undefined
-        ? 'another instance has this id: stop it, because its data directory is a copy'
-        : 'another instance has this id, and was refused: its data directory is a copy'
+    const message = 'another instance has this id, and was refused: its data directory is a copy'
     const text = `${message} (broker ${brokerId} at ${where})`
     this.#lastCopy = { text, atMs: this.#clock.monotonicMs() }
     this.#warnings.log(() => this.#log.warn(message, { address: where }))

@@ -22,7 +22,7 @@ export class ProcessChannel<Outgoing extends object, Incoming>
   constructor(end: End) {
     this.#end = end
     end.on('message', message => {
-      // Preloaded modules use the channel too. The other end may be of an earlier release.
+      // Preloaded modules use the channel too.
       if (typeof Object(message).kind === 'string') this.#onMessage(message as Incoming)
     })
     const ended = (): void => {

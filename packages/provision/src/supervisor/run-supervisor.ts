@@ -4,7 +4,7 @@
 
 import { join } from 'node:path'
 import { type Logger, StorageError } from '@klamm/base/env'
-import { createLogger, lockDirectory, nodeClock, type ProcessLock } from '@klamm/base/node'
+import { createLogger, lockDirectory, nodeClock } from '@klamm/base/node'
 import type { BrokerProcesses } from '../handover/broker-processes.ts'
 import {
   dependentFlag,
@@ -68,11 +68,11 @@ async function supervise(
   return await Promise.race([server.ended, stopped.promise])
 }
 
-async function acquireLock(directory: string, timeoutMs: number): Promise<ProcessLock | undefined> {
+async function acquireLock(directory: string, timeoutMs: number): Promise<Disposable | undefined> {
   const deadlineMs = nodeClock.monotonicMs() + timeoutMs
   for (;;) {
     try {
-      return await lockDirectory(directory)
+      return lockDirectory(directory)
     } catch (error) {
       if (!(error instanceof StorageError) || error.code !== 'inUse') throw error
       if (nodeClock.monotonicMs() >= deadlineMs) return undefined

@@ -61,7 +61,7 @@ export function ownersFolder(history: string): string {
   return `${history}/owners/`
 }
 
-/** An object beside the manifests, so that one listing has both. Release 0.3.0 ignores it. */
+/** An object beside the manifests, so that one listing has both. */
 export function leaseMarkerText(term: number): string {
   return `${padded(term)}-leased`
 }

@@ -102,12 +102,12 @@ test('a ping survives its encoding, and a malformed one is dropped', () => {
   }
 })
 
-test('a ping of 0.5.0, which lacks the last number, starts a comparison for a second', () => {
+test('a ping that asks for it starts a comparison for a second', () => {
   const [sender, view] = [new PeerView(1, cluster.image), new PeerView(2, cluster.image)]
   for (const each of [sender, view]) each.update(cluster.image, ids, 0)
   const ping = sender.tick({ nowMs: 0, elapsedMs: 100, lateMs: 0, cpuMs: 0 }, true).get(2)!
   view.pinged(ping, 0)
   expect(view.isComparing(0)).toBe(false)
-  view.pinged(decodePing(encodePing(ping).subarray(4, -8)) as Ping, 0)
+  view.pinged(decodePing(encodePing({ ...ping, wantsComparison: true }).subarray(4)) as Ping, 0)
   expect([999, 1_000].map(nowMs => view.isComparing(nowMs))).toEqual([true, false])
 })

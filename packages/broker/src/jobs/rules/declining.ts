@@ -97,7 +97,7 @@ export function holdAtStep(store: Store, { since }: Worker, job: Job, hold: Step
 /** The error of a replay may have passed, as after the outage of a database. */
 export function retryHold(store: Store, job: Job): void {
   const extras = extrasOf(job)
-  // A leader of 0.7.0 ends a hold without clearing its timer.
+  // A store that release 0.7.0 has led may have the timer of a hold that has ended.
   if (extras.stepHold === undefined) return
   const others = entriesOf(extras.declinedBy).filter(each => !isHolder(each))
   extras.holdRetry &&= [extras.holdRetry[0], never]

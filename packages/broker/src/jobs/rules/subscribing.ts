@@ -161,7 +161,7 @@ export function addEvents(store: Store, own: Subscription, entries: readonly Top
     if (omission === undefined) addEventJob(store, partition, event, verdict)
     else if (omission === 'pass') {
       const at = subscribers.former.findLast(handles(name))?.endedAt
-      if (at !== undefined) countSkipped(own, at, Math.max(0, event.timestamp), true)
+      if (at !== undefined) countSkipped(own, at, Math.max(0, event.timestamp))
       passing.passed(name, partition, nextOffset - 1)
     }
   }
@@ -186,14 +186,9 @@ export function addEventJob(
   if (error !== undefined) killJob(store, job, 'rejected', { error })
 }
 
-function countSkipped(
-  own: Subscription,
-  endedAt: number,
-  timestamp: number,
-  isRemembered: boolean,
-): void {
+function countSkipped(own: Subscription, endedAt: number, timestamp: number): void {
   const isRecent = own.skipped !== undefined && endedAt - own.skipped.at < subscriptionNoticeMs
-  if (!isRecent) own.remembersSkipped = isRemembered || undefined
+  if (!isRecent) own.remembersSkipped = true
   const { count = 0, since = timestamp, at = 0 } = (isRecent && own.skipped) || {}
   own.skipped = { count: count + 1, since: Math.min(since, timestamp), at: Math.max(at, endedAt) }
 }

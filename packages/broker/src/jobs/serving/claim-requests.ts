@@ -386,11 +386,10 @@ export class ClaimRequests implements LeaderPart {
   }
 }
 
-/** A worker before 0.4.0 sends no `after`, and would make the job a dead letter for a refusal. */
 function waitsForSpace(outcome: JobOutcome): boolean {
   if (outcome.is === 'completed') return Boolean(outcome.enqueued?.length)
   if (outcome.is !== 'suspended') return false
-  return outcome.waits.some(({ kind, after }) => kind === 'invoke' && after !== undefined)
+  return outcome.waits.some(({ kind }) => kind === 'invoke')
 }
 
 type Answers = ClaimJobsResult['outcomes']

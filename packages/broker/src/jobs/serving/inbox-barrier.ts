@@ -121,7 +121,7 @@ export class InboxBarrier {
     const all = await Promise.all(partitions.map(({ leader }, i) => this.#describe(leader, i, ids)))
     // An announcement may have overtaken the response.
     if (messageCount === this.#messageCount && all.every(each => each?.isIdle)) this.#state = 'idle'
-    // A leader that does not know of the level yet still counts its jobs.
+    // A leader counts the jobs that it has yet to move.
     const hasJobs = all.some(
       each =>
         each && (each.errorCode === errorCodes.REQUEST_TIMED_OUT || each.count > each.cronCount),

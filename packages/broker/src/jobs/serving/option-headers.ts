@@ -1,5 +1,5 @@
 // The options of a job in the headers of its record. A wrong `klamm.options` makes a dead letter.
-// Brokers before 0.5.0 ran a record whatever its single headers were, so a wrong one is a warning.
+// A wrong single header is only a warning, because a producer may use the name for another purpose.
 
 import { isUtf8 } from 'node:buffer'
 import { headerBytes, headerText, jobHeaders, type RecordHeader } from '@klamm/protocol'

@@ -3,6 +3,7 @@
 import { declaredConfig, parseSettingsHead, replacedSettings } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
+import { featuresAt, newestLevel } from '@klamm/protocol/levels'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { groupConfigs } from '../../config/group-configs.ts'
@@ -67,6 +68,7 @@ export function storeRules(
     retention: { ms: config.retentionMs, bytes: config.retentionBytes },
     partitionCount: count,
     cloneId: cloneIdOf(image, topicId),
+    has: featuresAt(newestLevel),
     settingsRevision: declared?.revision ?? 0,
     replacedSettings: replacedSettings(declared),
     source: partitionIndex === 0 ? sourceOf(image, topicName) : undefined,

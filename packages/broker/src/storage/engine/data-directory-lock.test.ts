@@ -1,8 +1,6 @@
 // A thread holds the lock on a data directory. The lock is released however that thread exits.
 
 import { once } from 'node:events'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { silentLogger } from '@klamm/base/env'
 import { temporaryDirectory } from '@klamm/base/fixture'
@@ -53,18 +51,3 @@ test('releases the lock of a thread that was terminated', async () => {
   expect(() => new DataDirectory(path, 'fsync', disk)).toThrow('is open in this thread')
   await directory.close(true)
 })
-
-test.runIf(process.platform === 'linux')(
-  'respects a running owner that holds no kernel lock, such as Klamm 0.1.0',
-  async () => {
-    const path = temporaryDirectory()
-    const worker = await holder(path)
-    const { pidNamespace: _, ...owner } = JSON.parse(readFileSync(join(path, '.lock'), 'utf8'))
-    const other = temporaryDirectory()
-    writeFileSync(join(other, '.lock'), JSON.stringify(owner))
-    expect(() => new DataDirectory(other, 'fsync', disk)).toThrow('is open in another thread')
-    expect(readdirSync(other)).toEqual(['.lock'])
-    await worker.terminate()
-    await new DataDirectory(other, 'fsync', disk).close(true)
-  },
-)

@@ -87,7 +87,7 @@ export class DataDirectory {
     this.#bootId = bootId
     mkdirSync(path, { recursive: true })
     if (durability !== 'memory') warnOfNetworkFileSystem(path, log)
-    this.#lock = lock(path, bootId)
+    this.#lock = lock(path)
     try {
       this.#removeLeftovers()
       this.#recover(log)

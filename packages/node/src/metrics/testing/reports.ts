@@ -21,6 +21,14 @@ export function reportWith({ cluster, ...changes }: Changes): NodeReport {
     connections: { client: 0, peer: 0, throttledMs: 0 },
     replicas: [],
     groups: [],
+    schedules: [],
+    sharePartitions: [],
+    jobStores: [],
+    memory: { budgetBytes: 0, refusals: {} },
+    clockSkews: [],
+    demoted: [],
+    notices: [],
+    certificates: [],
     quorum: {
       role: 'follower',
       epoch: 1,
@@ -43,6 +51,8 @@ export function reportWith({ cluster, ...changes }: Changes): NodeReport {
       offline: none,
       underMinIsr: none,
       underReplicated: none,
+      lost: none,
+      fewReplicas: none,
       ...cluster,
     },
   }
