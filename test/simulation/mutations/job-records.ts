@@ -1,12 +1,13 @@
 // Bugs in the routing and deduplication of the records that Kafka producers send to a queue.
 
+import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import { uncheckedIds } from '../../../packages/broker/src/jobs/state/outbox.ts'
 import { digits } from '../../../packages/broker/src/jobs/table/core/key-parts.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { simulateRecords } from '../jobs/records.ts'
 import { Violation } from '../violation.ts'
-import { bug, keepingArrivals } from './job-stores.ts'
+import { bug } from './job-stores.ts'
 import { type Mutation, method, type Undo } from './mutation.ts'
 
 function recordBug(invariant: string, name: string, what: string, apply: () => Undo): Mutation {
@@ -18,11 +19,15 @@ function recordBug(invariant: string, name: string, what: string, apply: () => U
 }
 
 export const jobRecordMutations: readonly Mutation[] = [
-  bug(
-    'JOB-45',
-    'record-stays',
-    'a job stays in the partition that its producer has chosen',
-    keepingArrivals,
+  bug('JOB-45', 'record-stays', 'a job stays in the partition that its producer has chosen', () =>
+    method(StoreLeader.prototype, 'step', original => {
+      return function (this: StoreLeader, hasTurn) {
+        const { rules } = this.store
+        this.store.rules = { ...rules, partitionCount: 1 }
+        original.call(this, hasTurn)
+        this.store.rules = rules
+      }
+    }),
   ),
   recordBug('JOB-45', 'overtakes', 'a record passes one whose id is being checked', () =>
     method(Rows.prototype, 'first', original => {

@@ -77,7 +77,7 @@ export function beforeWork(change: (store: Store) => void): () => Undo {
 }
 
 /** A store sends the jobs that belong to another partition to itself. */
-export function keepingArrivals(): Undo {
+function keepingArrivals(): Undo {
   const owners = new WeakMap<Rows, Store>()
   return together(
     beforeWork(store => void owners.set(store.rows, store))(),

@@ -11,8 +11,8 @@ import { describeGroups } from './describe-groups.ts'
 import { ask, versionsOf } from './testing/ask.ts'
 import { groupBroker, idOfSecret, idOfT } from './testing/group-broker.ts'
 
-async function broker(features?: readonly string[]) {
-  const needs = { ...(await groupBroker(features)), random: seededRandom(1) }
+async function broker() {
+  const needs = { ...(await groupBroker()), random: seededRandom(1) }
   onTestFinished(() => needs.groups[Symbol.asyncDispose]())
   const send = (
     fields: Partial<ConsumerGroupHeartbeatRequest>,
@@ -42,17 +42,6 @@ test('v0 generates the member id, and v1 requires one', async () => {
     errorCode: errorCodes.INVALID_REQUEST,
     errorMessage: 'MemberId must not be empty.',
   })
-})
-
-test('without group.version both APIs are unsupported and nothing is stored', async () => {
-  const { needs, send } = await broker([])
-  const described = await ask(consumerGroupDescribe, needs, { apiVersion: 1 }, { groupIds: ['g'] })
-  const unsupported = {
-    errorCode: errorCodes.UNSUPPORTED_VERSION,
-    errorMessage: expect.stringContaining('klamm cluster upgrade'),
-  }
-  expect([await send(joining), ...described.groups]).toMatchObject([unsupported, unsupported])
-  expect(needs.log.logEndOffset).toBe(0)
 })
 
 test('an invalid pattern, or a topic that the client may not describe, is rejected', async () => {

@@ -53,7 +53,7 @@ test('the controller logs the address of a broker whose release is too old', asy
   const listeners = [{ name: 'PLAINTEXT', host: 'old', port: 9094, securityProtocol: 0 }]
   const request = { brokerId: 4, clusterId: 'test', listeners }
   await ask(brokerRegistration, { ...services, log }, { apiVersion: 4 }, request)
-  const reason = expect.stringContaining('the broker supports only')
+  const reason = expect.stringContaining('which the broker does not support')
   expect(logged).toEqual([{ brokerId: 4, addresses: ['old:9094'], reason }])
 })
 

@@ -69,27 +69,15 @@ test('returns a separate result for each key, in request order', async () => {
   expect(new Set(expected.map(([, nodeId]) => nodeId)).size).toBe(2)
 })
 
-test('an unknown key type, or a share key before share groups are enabled, is invalid', async () => {
+test('an unknown key type, or a malformed share key, is invalid', async () => {
   const { ensured, needs } = world([1])
   for (const keyType of [2, 9]) {
     const request = { keyType, coordinatorKeys: ['x'] }
     const response = await ask(findCoordinator, needs, { apiVersion: 6 }, request)
     expect(response.coordinators[0]?.errorCode).toBe(errorCodes.INVALID_REQUEST)
     expect(response.coordinators[0]?.errorMessage).toMatch(
-      /klamm cluster upgrade|Unknown coordinator key type 9/,
+      /must have the form|Unknown coordinator key type 9/,
     )
   }
-  expect(ensured).toEqual([])
-})
-
-test('before transactions are enabled, a producer learns how to enable them', async () => {
-  const { ensured, needs } = world([1])
-  const request = { keyType: 1, key: 'x' }
-  expect(await ask(findCoordinator, needs, { apiVersion: 2 }, request)).toMatchObject({
-    errorCode: errorCodes.INVALID_REQUEST,
-    errorMessage: expect.stringContaining('klamm cluster upgrade'),
-  })
-  const starting = { ...needs, hasCaughtUp: () => false }
-  expect(await ask(findCoordinator, starting, { apiVersion: 2 }, request)).toMatchObject(nowhere)
   expect(ensured).toEqual([])
 })

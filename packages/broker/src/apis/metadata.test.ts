@@ -167,15 +167,3 @@ test('returns a live broker as the controller id if the controller is offline', 
   const response = await ask(metadata, servicesOf(cluster), { apiVersion: 9 }, { topics: [] })
   expect(response.controllerId).toBe(1)
 })
-
-test("a coordinator's topic is not created before its feature is enabled", async () => {
-  const cluster = clusterOf()
-  const names = ['__transaction_state', '__share_group_state']
-  const request = { topics: named(...names), allowAutoTopicCreation: true }
-  const ensured: string[] = []
-  await ask(metadata, servicesOf(cluster, ensured), { apiVersion: 9 }, request)
-  expect(ensured).toEqual([])
-  cluster.useAllFeatures()
-  await ask(metadata, servicesOf(cluster, ensured), { apiVersion: 9 }, request)
-  expect(ensured).toEqual(names)
-})

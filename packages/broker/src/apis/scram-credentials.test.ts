@@ -41,7 +41,7 @@ function describe(cluster: TestCluster, ...users: string[]) {
 }
 
 const { NONE, DUPLICATE_RESOURCE, RESOURCE_NOT_FOUND } = errorCodes
-const { UNACCEPTABLE_CREDENTIAL, UNSUPPORTED_SASL_MECHANISM, UNSUPPORTED_VERSION } = errorCodes
+const { UNACCEPTABLE_CREDENTIAL, UNSUPPORTED_SASL_MECHANISM } = errorCodes
 
 test('creates, describes and deletes users without exposing salts or password hashes', async () => {
   const cluster = upgraded()
@@ -91,11 +91,6 @@ test.each([
     expect(cluster.image.users.isEmpty).toBe(true)
   },
 )
-
-test('rejects credentials before the cluster upgrade, as older brokers cannot read them', async () => {
-  const cluster = clusterOf()
-  expect(await alter(cluster, [upsertion('a')])).toEqual([['a', UNSUPPORTED_VERSION]])
-})
 
 test.each([
   ['a principal may create ACLs', { root: '' }],

@@ -2,7 +2,7 @@
 // rate limits, priorities, deletion of finished records, and record counts.
 
 import { seededRandom } from '@klamm/base'
-import { BatchBuilder, errorNameOf, type NewRecord, textHeader } from '@klamm/protocol'
+import { BatchBuilder, type NewRecord, textHeader } from '@klamm/protocol'
 import { rawBatch } from '@klamm/protocol/testing'
 import { expect, test } from 'vitest'
 import { describeSharePartitions } from './describe-share-partitions.ts'
@@ -254,18 +254,6 @@ test('counts waiting, active and backing-off records separately', async () => {
     finished: [{ firstOffset: 1, lastOffset: 2 }],
   })
 })
-
-test.each(['klamm.version', 'share.version'])(
-  'record counts require %s, but a starting broker does not report it as disabled',
-  async name => {
-    const broker = await ShareBroker.open()
-    broker.apply([{ kind: 'featureLevel', name, level: 0 }])
-    const error = async () => errorNameOf((await described(broker))?.errorCode ?? -1)
-    expect(await error()).toBe('UNSUPPORTED_VERSION')
-    broker.services.hasCaughtUp = () => false
-    expect(await error()).toBe('NOT_LEADER_OR_FOLLOWER')
-  },
-)
 
 test('a queue has counts and metrics before any worker has joined', async () => {
   const broker = await ShareBroker.open()

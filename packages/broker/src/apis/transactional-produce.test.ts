@@ -5,7 +5,6 @@ import { zeroUuid } from '@klamm/base'
 import { type ErrorName, errorNameOf, KafkaError } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { verificationTimeoutMs } from '../limits.ts'
-import { imageAfter } from '../metadata/index.ts'
 import { batchOf, brokers, followerFetches, partitionImage } from '../partition/testing/replica.ts'
 import { deleteRecords } from '../retention/retention-task.ts'
 import { settled } from '../testing/turns.ts'
@@ -22,9 +21,7 @@ const [v1, v2] = [9, 12]
 async function partitionWithCoordinator() {
   const topic = await ledTopic()
   const { partition, coordinator } = topic
-  const feature = { kind: 'featureLevel', name: 'transaction.version', level: 2 } as const
-  const image = imageAfter(topic.services.metadata.image, [feature], { offset: 2, epoch: 1 })
-  const services = { ...topic.services, metadata: { image, controllerId: 1 } }
+  const { services } = topic
   const groups = { appendMarker: async (): Promise<void> => undefined }
 
   const send = async (apiVersion: number, baseSequence: number, more = {}) => {
@@ -183,16 +180,6 @@ test('a v2 marker may repeat the maximum epoch, which cannot be bumped', async (
   const { send, mark } = await partitionWithCoordinator()
   await send(v2, 0, { producerEpoch: 32_767 })
   expect(await mark(false, { producerEpoch: 32_767, transactionVersion: 2 })).toBe('NONE')
-})
-
-test('no marker is written before the cluster is upgraded', async () => {
-  const { services, groups, log } = await partitionWithCoordinator()
-  const topics = [{ name: 'orders', partitionIndexes: [0] }]
-  const epochs = { producerEpoch: 0, coordinatorEpoch: 0, transactionVersion: 0 }
-  const markers = [{ producerId: 5, transactionResult: false, topics, ...epochs }]
-  const answer = await ask(writeTxnMarkers, { ...services, groups }, { apiVersion: 1 }, { markers })
-  const errorCode = answer.markers[0]?.topics[0]?.partitions[0]?.errorCode ?? -1
-  expect([errorNameOf(errorCode), log.logEndOffset]).toEqual(['UNSUPPORTED_VERSION', 0])
 })
 
 test('returns per-partition errors for markers on internal and unknown topics', async () => {

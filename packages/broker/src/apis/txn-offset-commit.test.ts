@@ -13,7 +13,7 @@ import { txnOffsetCommit } from './txn-offset-commit.ts'
 const producer = { producerId: 7, producerEpoch: 1 }
 const never = new AbortController().signal
 
-async function broker(verified: Partial<Verified> = {}, features?: readonly string[]) {
+async function broker(verified: Partial<Verified> = {}) {
   const claims: TransactionClaim[] = []
   const transactions = {
     partitions: { find: () => ({ partition: { leader: {} } }) },
@@ -24,7 +24,7 @@ async function broker(verified: Partial<Verified> = {}, features?: readonly stri
       },
     },
   } as unknown as Pick<BrokerServices, 'partitions' | 'transactionVerifier'>
-  const needs = { ...(await groupBroker(features)), ...transactions }
+  const needs = { ...(await groupBroker()), ...transactions }
   onTestFinished(() => needs.groups[Symbol.asyncDispose]())
   /** Commits offset 5 for partition 0, and for partition 9, which does not exist. */
   async function commit(apiVersion: number, fields: Partial<TxnOffsetCommitRequest> = {}) {
@@ -98,9 +98,4 @@ test('a member of an unknown group gets an error that its API version supports',
   const member = { memberId: 'a', generationIdOrMemberEpoch: 1 }
   const errors = [(await commit(5, member))?.[0], (await commit(6, member))?.[0]]
   expect(errors).toEqual(['ILLEGAL_GENERATION', 'GROUP_ID_NOT_FOUND'])
-})
-
-test('TxnOffsetCommit is unsupported without transaction.version', async () => {
-  const { claims, commit } = await broker({}, [])
-  expect([(await commit(3))?.[0], claims]).toEqual(['UNSUPPORTED_VERSION', []])
 })

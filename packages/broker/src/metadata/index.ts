@@ -69,9 +69,7 @@ export {
 export {
   deadLettersEnabled,
   hasRequiredLevels,
-  klammVersion,
   missingLevels,
-  queuesEnabled,
   shareGroupsEnabled,
   supportedFeatures,
 } from './records/features.ts'

@@ -11,7 +11,7 @@ import { appendProduced } from '../produce/append.ts'
 import { sizeLimits } from '../size-limits.ts'
 import { settled } from '../testing/turns.ts'
 import { Fetcher } from './fetcher.ts'
-import { follow, ledBatch, openReplicas, ScriptedLeader } from './testing/followed.ts'
+import { ledBatch, openReplicas, ScriptedLeader } from './testing/followed.ts'
 
 async function fetching(count = 1, throttle = unthrottled) {
   const { clock, partitions } = await openReplicas(count)
@@ -31,8 +31,9 @@ async function fetching(count = 1, throttle = unthrottled) {
     throttle,
     onFailure: error => failures.push(error),
   })
-  const add = (partition: Partition, leaderEpoch = 1) => {
-    follow(partition, leaderEpoch)
+  const add = (partition: Partition, leaderEpoch = 1, isr = [2]) => {
+    // A replica in the ISR that has caught up would ask for pushes.
+    partition.follow(partitionImage({ leader: 2, leaderEpoch, isr }))
     fetcher.add(partition, leaderEpoch)
   }
   const wait = async (ms: number) => {
@@ -229,10 +230,10 @@ test('resets the log to the leader’s log start offset after OFFSET_OUT_OF_RANG
 
 test('stops fetching a replica that cannot follow its leader, and continues the others', async () => {
   const { partitions, leader, add, wait } = await fetching(2)
-  for (const partition of partitions) add(partition)
+  for (const partition of partitions) add(partition, 1, [1, 2])
   await settled()
   const records = [ledBatch(0, 1)]
-  leader.answer([{ partitionIndex: 0, records, highWatermark: 1 }, { partitionIndex: 1 }])
+  leader.answer([{ partitionIndex: 0, records, highWatermark: 2 }, { partitionIndex: 1 }])
   await settled()
   // The leader lacks records that it had reported as committed.
   leader.answer([

@@ -9,7 +9,6 @@ import {
 } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { metadataOf } from '../../apis/testing/metadata.ts'
-import { firstRecords, imageAfter } from '../../metadata/index.ts'
 import type { Producer } from '../runtime/core/outcome.ts'
 import { writeBatch } from '../runtime/testing/batch-writer.ts'
 import { ManualClock } from '../runtime/testing/manual-clock.ts'
@@ -42,7 +41,6 @@ class World {
   readonly service: TransactionService
   log = new MemoryShardLog(writeBatch)
   markerResult: ErrorName | 'disconnect' = 'NONE'
-  isEnabled = true
   #nextProducerId = 7
 
   constructor() {
@@ -50,7 +48,7 @@ class World {
       const { image } = metadataOf(
         [...this.leaders].map(([name, leaders]) => ({ name, id: name, leaders })),
       )
-      return imageAfter(image, this.isEnabled ? firstRecords() : [], image.position)
+      return image
     }
     this.service = new TransactionService({
       ...testContext(this.clock, new Map()),
@@ -340,10 +338,8 @@ test('idle ids expire and free their memory, but an id with pending markers stay
   expect([...world.service.runtime.machines()].map(({ usedBytes }) => usedBytes)).toEqual([0])
 })
 
-test('rejects the empty id, and any id before the feature is enabled, without appending', async () => {
+test('rejects the empty id without appending', async () => {
   const world = await World.start()
   expect(await errorOf(world.init(''))).toBe('INVALID_REQUEST')
-  world.isEnabled = false
-  expect(await errorOf(world.init())).toBe('UNSUPPORTED_VERSION')
   expect(world.log.logEndOffset).toBe(0)
 })

@@ -23,7 +23,7 @@ export function compensationIn(
 export function compensationOf(store: Store, job: Job): Compensation | undefined {
   const noted = job.extras?.compensated
   if (noted !== undefined || job.state !== 'dead') return noted || undefined
-  // It has died below `klamm.version` 6, where a failed `step.run` has lost its number and `isFinal`.
+  // It has died below level 6, where a failed `step.run` has lost its number and `isFinal`.
   const steps = stepRowsOf(store, job)
   const failed = steps.find(step => isOpen(step) && step.error && step.retryAt === undefined)
   const failedAt = failed?.errors?.at(-1)?.at ?? never

@@ -81,14 +81,6 @@ test.each<[Partial<Acl>, string]>([
   expect(create(upgraded(), [acl])).toEqual([expect.stringContaining(message)])
 })
 
-test('rejects ACL changes until the cluster is upgraded to support ACLs', () => {
-  const c = new TestCluster()
-  expect(create(c, [{}])).toEqual([expect.stringContaining('klamm cluster upgrade')])
-  expect(c.commit(c.controller.deleteAcls([anything]))).toMatchObject([
-    { error: 'UNSUPPORTED_VERSION', acls: [] },
-  ])
-})
-
 test.each<[Partial<AclFilter>, readonly string[]]>([
   [{}, ['g', 'orders', 'ord', '*']],
   [{ resourceType: 'topic' }, ['orders', 'ord', '*']],

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { configRecord } from '../autopilot/stored.ts'
 import { demotedBrokers, demotions, isSilentFollower } from '../image/demotions.ts'
-import { klammVersion, supportedFeatures } from '../records/features.ts'
+import { requiredLevels, supportedFeatures } from '../records/features.ts'
 import { PilotedCluster } from '../testing/piloted-cluster.ts'
 import { TestCluster } from '../testing/test-cluster.ts'
 import { controllerSuccessor, type SlowBroker } from './demoter.ts'
@@ -12,11 +12,14 @@ const members = [1, 2, 3]
 const third: SlowBroker = { brokerId: 3, cause: 'disk' }
 const second: SlowBroker = { brokerId: 2, cause: 'cpu' }
 
-function setUp(configs: Record<string, string> = {}, level = 6) {
+function setUp(configs: Record<string, string> = {}, levels = requiredLevels) {
   const all = { 'klamm.demotion.enable': 'true', 'min.insync.replicas': '2', ...configs }
   const cluster = new TestCluster({ staticConfigs: new Map(Object.entries(all)) })
-  cluster.start(members)
-  cluster.commit({ records: [{ kind: 'featureLevel', name: klammVersion, level }], reply: 0 })
+  for (const id of members) {
+    cluster.register(id, { features: supportedFeatures })
+    cluster.heartbeat(id)
+  }
+  cluster.commit({ records: levels, reply: 0 })
   cluster.createPartition('t', [3, 2, 1])
   /** Returns the demoted brokers. */
   const find = (slow: SlowBroker[], afterMs = 0, working = members): number[] => {
@@ -170,8 +173,8 @@ test('a standby replaces a broker that stays slow, and keeps the data after its 
   expect(demotedBrokers(cluster.image)).toEqual([])
 })
 
-test('no broker is demoted below the feature level, or once the option is off', () => {
-  expect(setUp({}, 5).find([third])).toEqual([])
+test('no broker is demoted before the feature levels are raised, or once the option is off', () => {
+  expect(setUp({}, []).find([third])).toEqual([])
   const { cluster, find } = setUp()
   expect(find([third])).toEqual([3])
   const off = configRecord('broker', '', 'klamm.demotion.enable', 'false')

@@ -1,19 +1,9 @@
 import { expect, test } from 'vitest'
-import {
-  deadLettersEnabled,
-  queuesEnabled,
-  shareGroupsEnabled,
-  supportedFeatures,
-} from '../index.ts'
 import { TestCluster } from '../testing/test-cluster.ts'
 
-function cluster(isUpgraded: boolean): TestCluster {
+function cluster(): TestCluster {
   const c = new TestCluster()
-  c.register(1, { features: [...supportedFeatures] })
-  const updates = supportedFeatures.map(
-    ({ name, maxLevel }) => ({ name, level: maxLevel, direction: 'up' }) as const,
-  )
-  if (isUpgraded) c.commit(c.controller.updateFeatures(updates, false))
+  c.register(1)
   return c
 }
 
@@ -25,18 +15,6 @@ function alterGroup(c: TestCluster, values: Record<string, string>): string | un
   return result?.message ?? result?.error
 }
 
-test('klamm.* configs are rejected until the features are upgraded', () => {
-  for (const isUpgraded of [false, true]) {
-    const c = cluster(isUpgraded)
-    for (const isEnabled of [queuesEnabled, shareGroupsEnabled, deadLettersEnabled]) {
-      expect(isEnabled(c.image)).toBe(isUpgraded)
-    }
-    expect(alterGroup(c, { 'klamm.attempts': '3' })).toContain(
-      isUpgraded ? 'NONE' : 'klamm cluster upgrade',
-    )
-  }
-})
-
 test.each([
   [{ 'share.record.lock.duration.ms': '100' }, 'group.share.min.record.lock.duration.ms (15000)'],
   [{ 'share.auto.offset.reset': 'none' }, 'must be latest, earliest or by_duration'],
@@ -46,27 +24,19 @@ test.each([
   [{ 'klamm.priority.topics': 'a,b', 'klamm.ordered': 'true' }, 'cannot be combined'],
   [{ 'errors.deadletterqueue.topic.name': 'dlq.a', 'klamm.priority.topics': 'a,b' }, 'NONE'],
 ])('the group configs %j result in: %s', (values, message) => {
-  expect(alterGroup(cluster(true), values)).toContain(message)
+  expect(alterGroup(cluster(), values)).toContain(message)
 })
 
 test('an internal topic cannot become a queue, whose records the leader would delete', () => {
   const c = new TestCluster()
-  c.commit(
-    c.controller.updateFeatures([{ name: 'klamm.version', level: 3, direction: 'up' }], false),
-  )
   const configs = [{ name: 'klamm.queue.group', value: 'g' }]
   expect(c.createTopic('__share_group_state', { configs }).message).toContain('internal topic')
 })
 
-test('a job store needs its feature level and a group, and stays a store', () => {
+test('a job store needs a group, and stays a store', () => {
   const store = { name: 'klamm.queue.store', value: 'true' }
   const group = { name: 'klamm.queue.group', value: 'q' }
-  const old = new TestCluster()
-  old.commit(
-    old.controller.updateFeatures([{ name: 'klamm.version', level: 3, direction: 'up' }], false),
-  )
-  expect(old.createTopic('q', { configs: [store, group] }).message).toContain('at level 4')
-  const c = cluster(true)
+  const c = cluster()
   const alter = (...configs: (typeof store)[]) =>
     c.commit(c.controller.alterConfigs([{ type: 'topic', name: 'q', configs }], false))[0]?.message
   c.heartbeat(1)

@@ -1,6 +1,6 @@
 // Feature levels (KIP-584): functionality that a cluster can use only once all brokers support it.
 
-import { levels, newestLevel } from '@klamm/protocol/levels'
+import { newestLevel } from '@klamm/protocol/levels'
 import type { FeatureLevelRecord, FeatureRange } from './records.ts'
 
 /**
@@ -83,8 +83,4 @@ export function shareGroupsEnabled(image: Levels): boolean {
 
 export function deadLettersEnabled(image: Levels): boolean {
   return image.featureLevel(shareVersion) >= 2
-}
-
-export function queuesEnabled(image: Levels): boolean {
-  return image.featureLevel(klammVersion) >= levels.queues
 }
