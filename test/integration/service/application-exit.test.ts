@@ -69,11 +69,11 @@ test('an application that exits before its broker is ready releases the lease', 
   await next.ready()
 })
 
-test('an exit whose upload fails keeps its code, and says so', async () => {
+test('an exit whose upload fails has the code 75, and says why', async () => {
   const path = newDirectory()
   const breakStore = `fs.renameSync('${path}', '${path}-away'); fs.writeFileSync('${path}', '')`
   const ended = await application({ backup: backupIn(path) }, `${breakStore}; process.exit()`).end()
-  expect(ended).toMatchObject({ code: 0, stderr: expect.stringContaining('its backup may lack') })
+  expect(ended).toMatchObject({ code: 75, stderr: expect.stringContaining('its backup may lack') })
 })
 
 test('another process of the host takes over the broker and its lease', async () => {

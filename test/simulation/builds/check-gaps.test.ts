@@ -41,13 +41,11 @@ test('jobs with steps or without a schema are checked in part, which fails with 
 test("a renamed queue is a finding, unless it is declared as another service's", () =>
   withBuilds(shared, async ({ world, add, nap }) => {
     await add()
-    const check = (options: object, defaults = '0.7') =>
-      checkDeploy(buildOf(nap, { defaults }, 'sales'), { against: world.client(), ...options })
-    expect((await check({})).text).toMatch(/note \(1\): orders has work.*not read: 1$/s)
-    for (const options of [{ strict: true }, { otherQueues: [] }])
+    const check = (options: object) =>
+      checkDeploy(buildOf(nap, {}, 'sales'), { against: world.client(), ...options })
+    for (const options of [{}, { strict: true }, { otherQueues: [] }])
       await expect(check(options)).rejects.toThrow('orders  held (1)')
-    await expect(check({}, '0.8')).rejects.toThrow('orders  held (1)')
-    expect((await check({ otherQueues: [/^ord/] }, '0.8')).text).not.toContain('orders')
+    expect((await check({ otherQueues: [/^ord/] })).text).not.toContain('orders')
   }))
 
 test('a deleted undo and a renamed signal are findings', () =>
@@ -65,8 +63,7 @@ test('a deleted undo and a renamed signal are findings', () =>
     )
     await expect(check(step => wait(step), { removedSteps: ['charge'] })).rejects.toThrow(lost)
     const renamed: Code = step => act(step, 'charge').then(() => wait(step, 'yes'))
-    await expect(check(renamed)).rejects.toThrow(/skipped .*misses the signal yes/)
-    await expect(check(renamed, { defaults: '0.8' })).rejects.toThrow(/held .*the signal yes/)
+    await expect(check(renamed)).rejects.toThrow(/held .*the signal yes/)
     expect(seen).toEqual(['charge'])
   }))
 
@@ -136,6 +133,5 @@ test('a sample shows that a renamed queue leaves its scheduler behind', async ()
     await queue.upsertJobScheduler('yearly', { pattern: '0 0 1 6 *' }, { name: 'order' })
     await saveDeploySample([...before, ...after], { from: world.client(), to })
   })
-  expect((await checkDeploy(after, { against: to })).text).toContain('orders  note (1)')
-  await expect(checkDeploy(after, { against: to, strict: true })).rejects.toThrow('held (1)')
+  await expect(checkDeploy(after, { against: to })).rejects.toThrow('orders  held (1)')
 })

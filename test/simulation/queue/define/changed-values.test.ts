@@ -174,7 +174,6 @@ test.for([z, z3 as unknown as typeof z])('a check beside defaults runs once (%#)
 
 test.for([
   [{}, at.toJSON()],
-  [{ output: typed<unknown>() }, at.toJSON()],
   [{ output: typed<unknown>() }, at],
 ] as const)('readOutput gets the values that were written (%#)', async ([options, date]) => {
   const values = [new Set([1]), id, { a: new Map([[at, Uint8Array.of(1)]]) }, null]

@@ -61,7 +61,7 @@ test(
   'each job of a batch has its schemas, its middleware and its own outcome',
   onStore(async client => {
     const jobs = { a: { data: plusOne, result: z.int() }, b: { data: z.boolean() } }
-    const queue = defineQueue('q', { client, attempts: 1, jobs })
+    const queue = defineQueue('q', { client, attempts: 1, schemaWait: false, jobs })
     const plain = await client.queue('q')
     const added = await queue.addBulk([1, 2, 0.5, 98].map(data => ({ name: 'a', data })))
     const others = [
@@ -196,6 +196,7 @@ test(
     const queue = defineQueue('q', {
       client,
       backoff: { type: 'fixed', delay: '20s' },
+      schemaWait: false,
       jobs: { trip: { data, signals: { go: future } }, quote: { result: future }, flaky: { data } },
     })
     const at = new Date(clock.wallMs() + 10_000)
@@ -226,11 +227,11 @@ test(
 )
 
 test(
-  'a job whose data has another type after a deploy is undone',
+  'a job whose data has another type after a deploy is held, and can be undone',
   onStore(async (client, { clock }) => {
     const refunds: unknown[] = []
     const deploy = async (data: z.ZodType) => {
-      const queue = defineQueue('q', { client, jobs: { a: { data } } })
+      const queue = defineQueue('q', { client, schemaWait: false, jobs: { a: { data } } })
       await queue.worker(async (job, { step }) => {
         await step.run('charge', () => 1, { undo: () => refunds.push(job.data) })
         await step.sleep('nap', '5s')
@@ -239,8 +240,12 @@ test(
     }
     const job = await (await deploy(plusOne)).add('a', 1)
     await clock.sleep(2_000)
-    await deploy(z.string())
-    await expect(job.waitUntilFinished()).rejects.toThrow('expected string')
+    const queue = await deploy(z.string())
+    await clock.sleep(10_000)
+    expect(JSON.stringify((await queue.getJob(job.id))?.held)).toContain('expected string')
+    expect(refunds).toEqual([])
+    await queue.cancel(job.id)
+    await clock.sleep(10_000)
     expect(refunds).toEqual([2])
   }),
 )

@@ -290,10 +290,11 @@ test(
 )
 
 test(
-  'a stored value that its schema rejects ends the job with that error, also in an undo',
+  'a stored value that its schema rejects holds the job, and is the error of an undo',
   onStore(async (client, world) => {
     const queue = defineQueue('q', {
       client,
+      schemaWait: false,
       jobs: { a: { data: z.boolean(), signals: { paid: z.int() } } },
     })
     await queue.worker({
@@ -312,7 +313,7 @@ test(
     await plain.update(undone.id, { data: 1 })
     await plain.cancel(undone.id)
     await world.clock.sleep(5_000)
-    expect(await queue.getJob(signalled.id)).toMatchObject({ state: 'dead', attemptsMade: 1 })
+    expect(JSON.stringify((await queue.getJob(signalled.id))?.held)).toContain('the signal paid')
     expect((await queue.getJob(undone.id))?.error).toContain(
       'the data of job a in queue q is invalid',
     )

@@ -132,7 +132,7 @@ test(
         create: false,
       })
       const { seen, note } = noting()
-      await users.subscribe(name, { changed: note }, { from: 'start' })
+      await users.subscribe(name, { changed: note }, { from: 'start', schemaWait: false })
       await clock.sleep(900)
       return { seen, dead: await users.subscription(name).deadLetters.list() }
     }
@@ -289,7 +289,8 @@ test(
 test(
   'instances that start together share the events, also of a topic that is created again',
   onStore(async (client, world) => {
-    const orders = defineTopic('orders', { client, events, partitions: 3, retention: 'forever' })
+    const settings = { partitions: 3, retention: 'forever', sendTimeout: false } as const
+    const orders = defineTopic('orders', { client, events, ...settings })
     const { seen, note } = noting()
     await Promise.all(
       [1, 2, 3].map(async n => {
