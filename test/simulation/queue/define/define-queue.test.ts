@@ -290,7 +290,7 @@ test(
 )
 
 test(
-  'a stored value that its schema rejects holds the job, and is the error of an undo',
+  'a stored value that its schema rejects holds the job with that error, also in an undo',
   onStore(async (client, world) => {
     const queue = defineQueue('q', {
       client,
@@ -314,7 +314,7 @@ test(
     await plain.cancel(undone.id)
     await world.clock.sleep(5_000)
     expect(JSON.stringify((await queue.getJob(signalled.id))?.held)).toContain('the signal paid')
-    expect((await queue.getJob(undone.id))?.error).toContain(
+    expect(JSON.stringify((await queue.getJob(undone.id))?.held)).toContain(
       'the data of job a in queue q is invalid',
     )
   }),

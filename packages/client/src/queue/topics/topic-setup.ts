@@ -2,14 +2,13 @@
 // to an existing topic is a longer retention, so the order in which instances start is irrelevant.
 
 import { declaredRetentionConfig, queueTopicConfigs } from '@klamm/protocol'
-import { levels } from '@klamm/protocol/levels'
 import { alterConfigs } from '../../admin/configs.ts'
+import { describeFeatures } from '../../admin/features.ts'
 import { settleOne } from '../../admin/retry-loop.ts'
 import { createTopics } from '../../admin/topics.ts'
 import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
 import { exists, readableConfigs, statesOf } from '../cluster/stored-queue.ts'
-import { ClusterLevel } from '../common/cluster-level.ts'
 import { eventsSuffix } from '../common/topics.ts'
 import type { TopicSettings } from '../definitions/events.ts'
 import type { StoredConfigs } from '../options/settings.ts'
@@ -58,7 +57,8 @@ function readStates(core: ClientCore, topic: string, { create }: TopicSettings) 
 
 async function create(core: ClientCore, topic: string, wanted: TopicSettings): Promise<void> {
   const { retentionMs, partitions: numPartitions, replicationFactor } = wanted
-  const isMarked = await new ClusterLevel(core, 0).reaches(levels.declarations)
+  // Apache Kafka would reject the mark.
+  const isMarked = (await describeFeatures(core)).some(({ name }) => name === 'klamm.version')
   const configs = {
     ...(retentionMs !== undefined && { 'retention.ms': retentionMs }),
     ...(isMarked && { [declaredRetentionConfig]: retentionMs ?? 'default' }),
