@@ -21,9 +21,9 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     queue-topic-warning.ts consumer producer pipeline share queue kafka.ts define kafkajs bullmq
     opentelemetry schema-registry deploy-check internal.ts`,
-  'client/src/queue': `types common errors definitions payloads options cluster backend store setup
-    adding finding output steps working outbox topics legacy older-levels.ts store-queue.ts
-    queue-references.ts queue.ts queues.ts queue-inspector.ts`,
+  'client/src/queue': `types common errors definitions payloads options cluster topic-records
+    backend store setup adding finding output steps working outbox topics apache-kafka
+    store-queue.ts queue-references.ts queue.ts queues.ts queue-inspector.ts`,
   'inspect/src': 'state health explain',
   'node/src':
     'config directory security objects metrics registry-listener run settings peers join host',
@@ -48,9 +48,9 @@ const keptOut: readonly { readonly of: string; readonly imports: string; readonl
       why: 'only the adapters of a job store for old clients and share consumers know those',
     },
     {
-      of: 'packages/client/src/{*,!(queue)/**,queue/!(older-levels.ts)}',
-      imports: 'packages/client/src/queue/legacy/**',
-      why: 'only queue/older-levels.ts imports the frozen code',
+      of: 'packages/client/src/{*,!(queue)/**,queue/!(queue.ts|queue-inspector.ts)}',
+      imports: 'packages/client/src/queue/apache-kafka/**',
+      why: 'only a queue and its inspector choose the backend for Apache Kafka',
     },
   ]
 

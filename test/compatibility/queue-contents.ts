@@ -76,6 +76,31 @@ export async function queueContents(kafka: Kafka, ids: JobIds): Promise<unknown>
   return JSON.parse(JSON.stringify(contents))
 }
 
+interface RecordedQueue {
+  readonly waiting: readonly { readonly name: string }[]
+  readonly delayed: readonly object[]
+  readonly statuses: Readonly<Record<string, object>>
+}
+
+/**
+ * What `queueContents` shows of share groups after their migration. A share group listed a
+ * cancelled job, and a retry that held up its key, as waiting. It did not know the state of a retry
+ * by its id.
+ */
+export function afterMigration(recorded: Record<'mail' | 'ledger', RecordedQueue>): object {
+  const { mail, ledger } = recorded
+  const [retrying, ...behind] = ledger.waiting
+  const { timestamp: _, ...retry } = { timestamp: 0, ...retrying }
+  return {
+    mail: {
+      ...mail,
+      waiting: mail.waiting.filter(({ name }) => name !== 'cancelled while waiting'),
+      statuses: { ...mail.statuses, retrying: { state: 'delayed' } },
+    },
+    ledger: { ...ledger, waiting: behind, delayed: [{ ...retry, attemptsMade: 1 }] },
+  }
+}
+
 /** Resolves with `name attemptsMade` of each job that runs, until the queue is empty. */
 export async function drain(queue: Queue, count: number): Promise<string[]> {
   const runs: string[] = []

@@ -17,7 +17,7 @@ import {
   resizers,
 } from './coordinator-contents.ts'
 import { mskContents, withMsk } from './msk-contents.ts'
-import { drain, queueContents } from './queue-contents.ts'
+import { afterMigration, drain, queueContents } from './queue-contents.ts'
 import { readRecorded, releaseNames, timeFrom, unpack } from './release-files.ts'
 
 function clientOf(brokers: readonly string[], { name, password }: (typeof users)[number]): Kafka {
@@ -119,7 +119,8 @@ describe.each(releaseNames)('release %s', release => {
       await openAt(directory, recordedAtMs, async kafka => {
         // Later releases may add fields.
         expect(await coordinatorContents(kafka)).toMatchObject(coordinators)
-        expect(await queueContents(kafka, jobIds)).toMatchObject(queues)
+        const expected = release === '0.2.0' ? afterMigration(queues) : queues
+        expect(await queueContents(kafka, jobIds)).toMatchObject(expected)
         await using mail = await kafka.queue('mail', { create: false })
         expect(await mail.add('again', {}, { jobId: 'unique' })).toMatchObject({ duplicate: true })
       })

@@ -10,6 +10,7 @@ import { ApiVersions } from '@klamm/protocol'
 import { type SimDisk, SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../packages/testing/src/simulation/sim-cluster.ts'
 import { RawConnection } from '../simulation/raw/raw-connection.ts'
+import { createShareQueue } from '../simulation/share/share-queue.ts'
 import { Violation } from '../simulation/violation.ts'
 import { Attacker, type Tally } from './attacker.ts'
 
@@ -137,7 +138,7 @@ class Honest {
     // An attacker may set a default quota, which rightly throttles every user without its own.
     const limits = { producer_byte_rate: 2 ** 30 }
     await admin.alterQuotas({ quotas: [{ entity: { user: 'ANONYMOUS' }, limits }] })
-    await (await this.#kafka.queue(queue.topic, { legacy: true })).close()
+    await createShareQueue(this.#kafka, queue.topic)
   }
 
   async topicIds(names: readonly string[]): Promise<string[]> {

@@ -31,8 +31,8 @@ export type {
   Selection,
 } from './queue/backend/selector.ts'
 export { readPage, requestLeader } from './queue/cluster/log-reader.ts'
+export { describeSharePartition } from './queue/cluster/share-partition.ts'
 export {
-  controlState,
   exists,
   readableConfigs,
   type TopicRole,
@@ -44,7 +44,6 @@ export {
   linkOf,
   runLink,
 } from './queue/definitions/definitions.ts'
-export { describeOnLeader as describeSharePartition } from './queue/older-levels.ts'
 export { checkNames } from './queue/options/options.ts'
 export {
   checkReplayOptions,
@@ -54,6 +53,7 @@ export {
 } from './queue/options/replay-options.ts'
 export { selector } from './queue/queue.ts'
 export { QueueInspector } from './queue/queue-inspector.ts'
+export { needsMigration } from './queue/setup/migration/migration.ts'
 export { listQueues, locate as locateQueue } from './queue/setup/setup.ts'
 export {
   deleteSubscription,

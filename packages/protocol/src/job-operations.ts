@@ -383,6 +383,24 @@ export interface JobOperations {
     },
     boolean,
   ]
+  /**
+   * Adds a job that had ended `at` that time, before the queue was a store. False if the id belongs
+   * to a job that is unfinished or has ended since, and after `endMigration`.
+   */
+  importEnded: [
+    {
+      readonly id: string
+      readonly state: 'completed' | 'cancelled'
+      readonly at: number
+      readonly result?: string | undefined
+      /** Why the result is missing. */
+      readonly error?: string | undefined
+      readonly progress?: string | undefined
+    },
+    boolean,
+  ]
+  /** Records that the partition has all jobs from before the queue was a store. */
+  endMigration: [Record<never, never>, true]
   /** Only in a BullMQ queue. The result is a `BullmqResult` or a `BullmqDenial`. */
   bullmq: [{ readonly command: BullmqCommand }, object]
   /** Between brokers: records of one of the queue's other topics. Returns the next offset. */

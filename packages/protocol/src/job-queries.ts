@@ -284,8 +284,8 @@ export interface JobQueries {
   messages: [{ readonly to: string }, StoreMessages]
   /** From `klamm.version` 7: the jobs that have got data from erased ones. */
   related: [RelatedRequest, RelatedPage]
-  /** The key in `Q.later` of the job's latest retry from before the upgrade. */
-  retryKey: [{ readonly id: string }, string | null]
+  /** Whether the partition has had the operation `endMigration`. */
+  migrated: [Record<never, never>, boolean]
   /**
    * Waiting jobs are listed by when they became so, delayed jobs by due time, finished jobs by
    * their end, and the others by when they were added. `run` lists waiting jobs by group and then

@@ -121,6 +121,12 @@ export function controlTopicConfigs(deadLetterRetentionMs: number) {
   }
 }
 
+/** Names the attempt of a delivered job. A report that repeats it applies to no other attempt. */
+export const claimHeader = 'klamm.claim'
+
+/** Marks the records in `Q.job-events` that the queue's store has written. */
+export const storeEventHeader = 'klamm.store'
+
 /** The maximum size of a job id, which is the record key in a schedule topic. */
 export const maxJobIdBytes = 1_024
 

@@ -42,32 +42,29 @@ async function killAll(queue: Queue, dead: number, error: (data: unknown) => str
   await expect.poll(() => queue.getJobCounts(), patiently).toMatchObject({ dead })
 }
 
-test.for([{ legacy: false }, { legacy: true }])(
-  'dead jobs are grouped, exported, redriven and discarded by a filter, with %o',
-  async ({ legacy }) => {
-    const name = `dead-${legacy}`
-    await using queue = await kafka.queue(name, { legacy })
-    await addMany(queue, 9)
-    await klamm('add', name, '{\n"id":12345678901234567890}', '--name', 'big')
-    await killAll(queue, 10, data => (Number(data) < 6 ? `no user ${data}` : 'full\u001b[2J'))
-    const { total, errors } = await json('errors', name)
-    expect([total, errors]).toMatchObject([10, [{ count: 6 }, { count: 4 }]])
-    const [users, full] = errors.map(({ id }: { id: string }) => id)
-    expect((await klamm('errors', name, '--format', 'table')).out).toContain('full\\u001b')
+test('dead jobs are grouped, exported, redriven and discarded by a filter', async () => {
+  const name = 'dead'
+  await using queue = await kafka.queue(name)
+  await addMany(queue, 9)
+  await klamm('add', name, '{\n"id":12345678901234567890}', '--name', 'big')
+  await killAll(queue, 10, data => (Number(data) < 6 ? `no user ${data}` : 'full\u001b[2J'))
+  const { total, errors } = await json('errors', name)
+  expect([total, errors]).toMatchObject([10, [{ count: 6 }, { count: 4 }]])
+  const [users, full] = errors.map(({ id }: { id: string }) => id)
+  expect((await klamm('errors', name, '--format', 'table')).out).toContain('full\\u001b')
 
-    const exported = await klamm('export', name, '--error', full, '--name', 'big')
-    expect(exported.out).toMatch(/^\{.*"data":\{"id":12345678901234567890\}\}\n$/)
-    expect(exported.err).toContain('exported 1 of 1 job')
+  const exported = await klamm('export', name, '--error', full, '--name', 'big')
+  expect(exported.out).toMatch(/^\{.*"data":\{"id":12345678901234567890\}\}\n$/)
+  expect(exported.err).toContain('exported 1 of 1 job')
 
-    expect(await json('discard', name, '--error', users, '--dry-run')).toMatchObject({ matched: 6 })
-    expect((await klamm('discard', name, '--error', users)).code).toBe(2)
-    const redriven = await klamm('redrive', name, '--search', 'user 3', '--json')
-    expect(redriven).toMatchObject({ code: 0, out: '{"redriven":1}\n' })
-    expect(redriven.err).toContain(`1 job in ${name} with search "user 3": 1 dead`)
-    expect(await json('discard', name, '--error', users, '--yes')).toEqual({ discarded: 5 })
-    await expect.poll(() => queue.getJobCounts(), patiently).toMatchObject({ waiting: 1, dead: 4 })
-  },
-)
+  expect(await json('discard', name, '--error', users, '--dry-run')).toMatchObject({ matched: 6 })
+  expect((await klamm('discard', name, '--error', users)).code).toBe(2)
+  const redriven = await klamm('redrive', name, '--search', 'user 3', '--json')
+  expect(redriven).toMatchObject({ code: 0, out: '{"redriven":1}\n' })
+  expect(redriven.err).toContain(`1 job in ${name} with search "user 3": 1 dead`)
+  expect(await json('discard', name, '--error', users, '--yes')).toEqual({ discarded: 5 })
+  await expect.poll(() => queue.getJobCounts(), patiently).toMatchObject({ waiting: 1, dead: 4 })
+})
 
 test('jobs are found by tenant, key and indented JSON, and their export adds them again', async () => {
   await using from = await kafka.queue('exported')
@@ -247,23 +244,20 @@ test('a change goes on with a new leader, and counts each job once', async () =>
   expect(await queue.getJobCounts()).toMatchObject({ waiting: 3 })
 })
 
-test.for([{ legacy: false }, { legacy: true }])(
-  'a search deletes by a key or by indented JSON only with --wide-search, with %o',
-  async ({ legacy }) => {
-    await using queue = await kafka.queue(`wide-${legacy}`, { legacy, ordered: true })
-    const { id } = await queue.add('job', { n: 7 }, { key: 'demo' })
-    await queue.add('job', 'a demo', { key: 'demo' })
-    await queue.add('demos', 1, { key: 'other' })
-    await killAll(queue, 3, () => 'failed')
-    const discard = ['discard', queue.name, '--yes', '--search']
-    expect(await json(...discard, 'demo', '--dry-run')).toMatchObject({ matched: 2 })
-    const { out, err } = await klamm(...discard, 'demo', '--json')
-    expect(JSON.parse(out)).toEqual({ discarded: 2 })
-    expect(err).toContain(`such as ${id}; --wide-search includes them`)
-    expect(await json(...discard, '"n": 7')).toEqual({ discarded: 0 })
-    expect(await json(...discard, 'demo', '--wide-search')).toEqual({ discarded: 1 })
-  },
-)
+test('a search deletes by a key or by indented JSON only with --wide-search', async () => {
+  await using queue = await kafka.queue('wide', { ordered: true })
+  const { id } = await queue.add('job', { n: 7 }, { key: 'demo' })
+  await queue.add('job', 'a demo', { key: 'demo' })
+  await queue.add('demos', 1, { key: 'other' })
+  await killAll(queue, 3, () => 'failed')
+  const discard = ['discard', queue.name, '--yes', '--search']
+  expect(await json(...discard, 'demo', '--dry-run')).toMatchObject({ matched: 2 })
+  const { out, err } = await klamm(...discard, 'demo', '--json')
+  expect(JSON.parse(out)).toEqual({ discarded: 2 })
+  expect(err).toContain(`such as ${id}; --wide-search includes them`)
+  expect(await json(...discard, '"n": 7')).toEqual({ discarded: 0 })
+  expect(await json(...discard, 'demo', '--wide-search')).toEqual({ discarded: 1 })
+})
 
 test("a search changes more jobs than one request can name, but not a tenant's", async () => {
   await using queue = await kafka.queue('many-found', { partitions: 2 })

@@ -4,6 +4,7 @@ import { json as jsonSerde, UnrecoverableError } from '@klamm/client'
 import { defineQueue } from '@klamm/client/queue'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { createShareQueue, ShareQueue } from '../../simulation/share/share-queue.ts'
 import { klamm as klammCommand } from '../klamm-command.ts'
 import { options as exactOptions } from '../queue-handlers/exact.ts'
 import { testCluster } from '../test-cluster.ts'
@@ -17,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => cluster?.close())
 
 const patiently = { timeout: 60_000 }
-const open = (name: string) => cluster.client().queue(name, { legacy: false })
+const open = (name: string) => cluster.client().queue(name)
 const klamm = (...args: string[]) =>
   klammCommand('queue', ...args, '-b', cluster.bootstrapServers.join())
 
@@ -122,11 +123,16 @@ test('shows a flow, and a job with its steps, stack traces and log as plain text
   expect(text + stacks).not.toContain('\u001b')
 })
 
-test('says how to upgrade a queue that is not a job store', async () => {
-  await using _queue = await cluster.client().queue('old', { legacy: true })
-  const { code, err } = await klamm('jobs', 'old')
-  expect([code, err]).toEqual([1, expect.stringContaining('klamm queue upgrade old')])
-  expect(await json('describe', 'old')).toMatchObject({ isStore: false, waiting: 0 })
+test('only klamm queue upgrade migrates a queue, and the other commands say so', async () => {
+  await createShareQueue(cluster.client(), 'old')
+  await new ShareQueue(cluster.client(), 'old').add('job', 1)
+  const advice = expect.stringContaining('klamm queue upgrade old')
+  for (const command of ['jobs', 'describe']) {
+    expect(await klamm(command, 'old')).toMatchObject({ code: 1, err: advice })
+  }
+  expect(await json('ls')).toContainEqual({ name: 'old', problem: advice })
+  expect(await json('upgrade', 'old')).toMatchObject({ isStore: true, counts: { waiting: 1 } })
+  expect(await json('describe', 'old')).toMatchObject({ isStore: true, waiting: 1 })
 })
 
 test('shows the state of keys', async () => {

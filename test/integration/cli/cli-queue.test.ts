@@ -37,7 +37,7 @@ async function payloads(name: string): Promise<string[]> {
 
 test('adds, counts, shows and cancels jobs without changing the queue settings', async () => {
   const backoff = { type: 'fixed', delay: 500 } as const
-  await using queue = await cluster.client().queue('mail', { legacy: true, attempts: 7, backoff })
+  await using queue = await cluster.client().queue('mail', { attempts: 7, backoff })
   const large = '{"id":12345678901234567890}'
   await json('queue', 'add', 'mail', large, '--name', 'welcome', '--create')
   const later = ['queue', 'add', 'mail', '1', '--id', 'reminder', '--at', '2099-01-31T12:00Z']
@@ -97,7 +97,7 @@ test('adds one job per line of standard input, and stops at the first line that 
 })
 
 test('dead letters are shown without control characters, and redriven', async () => {
-  await using queue = await cluster.client().queue('risky', { legacy: true, data: bytes() })
+  await using queue = await cluster.client().queue('risky', { data: bytes() })
   const control = '\u001b[2J\u009b'
   await queue.add(control, Buffer.from(control), { jobId: `a${control}` })
   const { id } = await queue.add('other', Buffer.of(0xff))

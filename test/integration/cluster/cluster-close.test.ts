@@ -5,6 +5,7 @@ import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka as KafkaJs, logLevel } from '@klamm/client/kafkajs'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
+import { createShareQueue, ShareQueue } from '../../simulation/share/share-queue.ts'
 import { bundledApplication } from '../package/bundled.ts'
 
 const config = { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 1 }
@@ -219,11 +220,11 @@ test.each([0, 50])(
       await using cluster = await startCluster(spec)
       await cluster.ready()
       const kafka = cluster.client()
-      const [jobs, plain] = await Promise.all([
-        kafka.queue('jobs'),
-        kafka.queue('plain', { legacy: true }),
-      ])
-      if (round === 1) await Promise.all([jobs.add('a', 1), plain.add('a', 1)])
+      const jobs = await kafka.queue('jobs')
+      if (round === 1) {
+        await createShareQueue(kafka, 'plain')
+        await Promise.all([jobs.add('a', 1), new ShareQueue(kafka, 'plain').add('a', 1)])
+      }
       jobs.worker(job => hang(job.attemptsMade))
       const consumer = kafka.shareConsumer({ groupId: 'plain', topics: ['plain'] })
       const running = consumer.run({ eachMessage: message => hang(message.deliveryCount - 1) })

@@ -122,41 +122,38 @@ test('promoting and cancelling apply to the name, search and state that are show
   expect(await ids(queue)).toEqual(['acme-mail-1', 'acme-sms-2', 'beta-mail-3'])
 })
 
-test.for([{ legacy: false }, { legacy: true }])(
-  'dead jobs are grouped by error, and exported, removed and retried by it, with %o',
-  async ({ legacy }) => {
-    const name = legacy ? 'letters' : 'dying'
-    await using queue = await kafka.queue(name, { legacy })
-    const users = { a: `no user 1 ${markup}`, b: `no user 22 ${markup}`, c: `no user 3 ${markup}` }
-    await kill(queue, { ...users, d: 'fetch failed', e: 'fetch failed', f: 'full' })
-    const dead = async () => (await queue.deadLetters.list()).map(({ id }) => id).sort()
-    await open(`${name}?tab=dead`)
-    await rows('Errors').toEqual([
-      expect.stringMatching(/^3\s+UnrecoverableError: no user \* <img/),
-      expect.stringMatching(/^2\s.*fetch failed, caused by Error: no route \(EHOSTUNREACH\)/),
-      expect.stringMatching(/^1\s.*full/),
-    ])
-    await page.getByRole('link', { name: 'no user *' }).press('Enter')
-    await ask('Export matching', 'Export 3 jobs')
-    const [download] = await Promise.all([page.waitForEvent('download'), confirm('Export 3 jobs')])
-    const lines = (await readFile(await download.path(), 'utf8')).trimEnd().split('\n')
-    const exported = lines.map(line => JSON.parse(line)).map(({ id, data }) => `${id} ${data}`)
-    expect(exported.sort()).toEqual(['a 1', 'b 1', 'c 1'])
+test('dead jobs are grouped by error, and exported, removed and retried by it', async () => {
+  const name = 'dying'
+  await using queue = await kafka.queue(name)
+  const users = { a: `no user 1 ${markup}`, b: `no user 22 ${markup}`, c: `no user 3 ${markup}` }
+  await kill(queue, { ...users, d: 'fetch failed', e: 'fetch failed', f: 'full' })
+  const dead = async () => (await queue.deadLetters.list()).map(({ id }) => id).sort()
+  await open(`${name}?tab=dead`)
+  await rows('Errors').toEqual([
+    expect.stringMatching(/^3\s+UnrecoverableError: no user \* <img/),
+    expect.stringMatching(/^2\s.*fetch failed, caused by Error: no route \(EHOSTUNREACH\)/),
+    expect.stringMatching(/^1\s.*full/),
+  ])
+  await page.getByRole('link', { name: 'no user *' }).press('Enter')
+  await ask('Export matching', 'Export 3 jobs')
+  const [download] = await Promise.all([page.waitForEvent('download'), confirm('Export 3 jobs')])
+  const lines = (await readFile(await download.path(), 'utf8')).trimEnd().split('\n')
+  const exported = lines.map(line => JSON.parse(line)).map(({ id, data }) => `${id} ${data}`)
+  expect(exported.sort()).toEqual(['a 1', 'b 1', 'c 1'])
 
-    await page.getByLabel('Select b', { exact: true }).press('Space')
-    await act('Remove 1 selected', 'Remove 1 job')
-    expect(await dead()).toEqual(['a', 'c', 'd', 'e', 'f'])
-    await ask('Remove matching', 'Remove 2 jobs')
-    await kill(queue, { g: `no user 4 ${markup}` })
-    await confirm('Remove 2 jobs')
-    expect(await dead()).toEqual(['d', 'e', 'f', 'g'])
+  await page.getByLabel('Select b', { exact: true }).press('Space')
+  await act('Remove 1 selected', 'Remove 1 job')
+  expect(await dead()).toEqual(['a', 'c', 'd', 'e', 'f'])
+  await ask('Remove matching', 'Remove 2 jobs')
+  await kill(queue, { g: `no user 4 ${markup}` })
+  await confirm('Remove 2 jobs')
+  expect(await dead()).toEqual(['d', 'e', 'f', 'g'])
 
-    await open(`${name}?tab=dead&search=EHOSTUNREACH`)
-    await act('Retry matching', 'Retry 2 jobs')
-    expect(await dead()).toEqual(['f', 'g'])
-    await expect.poll(() => queue.getJobCounts(), patiently).toMatchObject({ waiting: 2 })
-  },
-)
+  await open(`${name}?tab=dead&search=EHOSTUNREACH`)
+  await act('Retry matching', 'Retry 2 jobs')
+  expect(await dead()).toEqual(['f', 'g'])
+  await expect.poll(() => queue.getJobCounts(), patiently).toMatchObject({ waiting: 2 })
+})
 
 test('removing the jobs with one status leaves those with another', async () => {
   await using queue = await kafka.queue('statuses')

@@ -312,7 +312,7 @@ test('the group page shows lag and a diagnosis, and resets offsets after a previ
 })
 
 test('a dead job shows its payload and error and is retried; a delayed one is cancelled', async () => {
-  await using mail = await kafka.queue('mail', { legacy: true })
+  await using mail = await kafka.queue('mail')
   const worker = mail.worker(() => Promise.reject(new UnrecoverableError(markup)))
   const job = await mail.add('welcome', { to: 'nobody' })
   await expect(job.waitUntilFinished()).rejects.toThrow()
@@ -346,7 +346,7 @@ test('a dead job shows its payload and error and is retried; a delayed one is ca
 })
 
 test('a job store pages and searches its jobs, and pauses and limits its tenants', async () => {
-  await using queue = await kafka.queue('../store', { legacy: false })
+  await using queue = await kafka.queue('../store')
   const jobs = Array.from({ length: 60 }, (_, i) => ({
     name: 'job',
     data: i,
@@ -372,7 +372,7 @@ test('a job store pages and searches its jobs, and pauses and limits its tenants
 })
 
 test("a job's page shows its flow, steps, output, log and errors, and changes the job", async () => {
-  await using queue = await kafka.queue('flows', { legacy: false })
+  await using queue = await kafka.queue('flows')
   queue.worker(async (job, { step }) => {
     await step.run(markup, () => job.log(markup))
     await job.write(markup)

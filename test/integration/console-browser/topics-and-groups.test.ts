@@ -8,6 +8,7 @@ import type { Cluster } from '@klamm/cluster'
 import { startConsole } from '@klamm/console'
 import type { Locator, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { createShareQueue, ShareQueue } from '../../simulation/share/share-queue.ts'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
 import { chromiumPath, launchChromium, watchedPage } from './browser.ts'
@@ -78,9 +79,10 @@ async function commit(groupId: string, topic: string, offset: number): Promise<v
 test("a queue's topics and group are hidden, and topics with similar names are not", async () => {
   await using _mail = await kafka.queue('mail')
   await using _escaped = await kafka.queue('sms:send')
-  await using legacy = await kafka.queue('old', { legacy: true })
-  legacy.worker(() => {})
-  await (await legacy.add('first', 0)).waitUntilFinished()
+  await createShareQueue(kafka, 'old')
+  const old = new ShareQueue(kafka, 'old')
+  await old.add('first', 0)
+  await new Promise(resolve => old.worker(resolve))
   const similar = ['dlq.shop', 'mail.archive', 'mail.high', 'shop', 'shop.job-events', 'shop.later']
   await admin.createTopics({ topics: similar.map(topic => ({ topic })) })
   await open('')

@@ -39,8 +39,10 @@ beforeAll(async () => {
   kafka = cluster.client()
   admin = kafka.admin()
   web = await testConsole({ cluster, login: false })
-  await using queue = await kafka.queue('mail', { legacy: true })
+  await using queue = await kafka.queue('mail')
   await queue.add('reminder', 1, { delay: 3_600_000 })
+  // As a migrated queue has it.
+  await admin.createTopics({ topics: [{ topic: 'mail.job-control' }] })
   await admin.listGroups()
 })
 
@@ -123,7 +125,7 @@ describe('internal topics and queues', () => {
   })
 
   test('the commands that the refusals name work', async () => {
-    await using queue = await kafka.queue('spare', { legacy: true, attempts: 1 })
+    await using queue = await kafka.queue('spare', { attempts: 1 })
     await queue.add('job', 1)
     const worker = queue.worker(() => Promise.reject(new Error('no')))
     await expect.poll(() => queue.getJobCounts(), patiently).toMatchObject({ dead: 1 })
@@ -180,7 +182,6 @@ test('lag covers a partition without a committed offset, but not deleted records
 
 test('jobs in a back-off show their last error', async () => {
   await using queue = await kafka.queue('failing', {
-    legacy: true,
     attempts: 10,
     backoff: { type: 'fixed', delay: 120_000 },
   })
@@ -201,7 +202,7 @@ test('jobs in a back-off show their last error', async () => {
 })
 
 test('a dead letter shows its stack, cause and inner errors', async () => {
-  await using queue = await kafka.queue('dying', { legacy: true, attempts: 1 })
+  await using queue = await kafka.queue('dying', { attempts: 1 })
   await queue.add('job', 1)
   const inner = new TypeError('fetch failed', { cause: new Error('refused\u001b[2J') })
   queue.worker(() => Promise.reject(new AggregateError([inner], 'all failed')))

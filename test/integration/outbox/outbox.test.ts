@@ -46,7 +46,7 @@ afterAll(() => resources.disposeAsync())
 /** A queue with an outbox table of the same name. */
 async function queueWithTable<Data>(name: string, options: QueueOptions<Data> = {}) {
   await pool.query(outboxTableSql(name))
-  return await kafka.queue(name, { ...options, outboxTable: name, legacy: false })
+  return await kafka.queue(name, { ...options, outboxTable: name })
 }
 
 const relay = (table: string, options: Partial<OutboxOptions> = {}) =>
@@ -74,7 +74,7 @@ async function dataIn<Data, Result>(queue: Queue<Data, Result>): Promise<(Data |
 }
 
 test('a commit gives one job and a rollback none, also if an earlier row commits last', async () => {
-  await using queue = await kafka.queue<string, string>('mail', { legacy: false })
+  await using queue = await kafka.queue<string, string>('mail')
   await using outbox = await kafka.outbox({ pool, createTable: true, pollInterval: 20 })
   queue.worker(({ data }) => `sent ${data}`)
   await transaction('ROLLBACK', db => queue.add('send', 'never', { db }))
@@ -227,7 +227,7 @@ test('a rejected row is set aside and reported, and can be retried', async () =>
 
 test('the rows of a missing queue wait for it, and hold up no other queue', async () => {
   await using present = await queueWithTable('both')
-  const open = () => kafka.queue('absent', { outboxTable: 'both', legacy: false })
+  const open = () => kafka.queue('absent', { outboxTable: 'both' })
   const deleted = await open()
   await deleted.add('job', 'kept', { db: pool, autocommit: true })
   await deleted.delete()
@@ -248,7 +248,7 @@ test('the rows of a missing queue wait for it, and hold up no other queue', asyn
 test('a missing table is a clear error, and any name can be created by relays at once', async () => {
   await pool.query('CREATE SCHEMA "My App"')
   const table = 'My App.out"; DROP TABLE x; --$1'
-  await using queue = await kafka.queue('odd', { outboxTable: table, legacy: false })
+  await using queue = await kafka.queue('odd', { outboxTable: table })
   const missing = /table "My App"."out""; DROP TABLE x; --\$1" does not exist; run outboxTableSql/
   await expect(queue.add('job', 1, { db: pool, autocommit: true })).rejects.toThrow(missing)
   await expect(relay(table)).rejects.toThrow(missing)
@@ -262,12 +262,10 @@ test('a missing table is a clear error, and any name can be created by relays at
 
 test('invalid arguments insert nothing, and do not spoil the transaction', async () => {
   await using queue = await queueWithTable<string>('checked')
-  await using old = await kafka.queue('old', { outboxTable: 'checked', legacy: true })
   await transaction('COMMIT', async db => {
     const jobs = ['fits', 'x'.repeat(2_000_000)].map(data => ({ name: 'job', data }))
     await expect(queue.addBulk(jobs, { db })).rejects.toMatchObject({ code: 'MESSAGE_TOO_LARGE' })
     await expect(queue.add('job', '', { db, key: 'a' })).rejects.toThrow('ordered: true')
-    await expect(old.add('job', '', { db })).rejects.toThrow('the option db needs a job store')
     const send = () => Promise.resolve([])
     await expect(queue.add('job', '', { db, transaction: { send } })).rejects.toThrow('not both')
     expect((await db.query('SELECT FROM checked', [])).rows).toEqual([])
@@ -286,7 +284,7 @@ test.for(Object.entries(libraries))(
   async ([name, open]) => {
     await using library = await open(url)
     const table = `${name.replace('.', '')} "$1?" $$ a$b :c`
-    await using queue = await kafka.queue<string>(name, { outboxTable: table, legacy: false })
+    await using queue = await kafka.queue<string>(name, { outboxTable: table })
     const add = (data: string) => (db: Db) => queue.add('job', data, { db, jobId: data })
     await expect(library.transaction(add('early'))).rejects.toThrow('run outboxTableSql()')
     const strict = { db: library.pool, autocommit: false }

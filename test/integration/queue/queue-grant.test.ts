@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { afterAll, expect, test } from 'vitest'
+import { createShareQueue } from '../../simulation/share/share-queue.ts'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
 
@@ -43,12 +44,19 @@ function as(username: string): Kafka {
 test.each([
   ['mail', false],
   ['shop:mail', false],
-  ['legacy', true],
-])('each role can do its work in the queue %s, and nothing in another', async (name, legacy) => {
+  ['migrated', true],
+])('each role can do its work in the queue %s, and nothing in another', async (name, isOld) => {
   for (const [user, role] of Object.entries(users)) {
     expect(await grant(name, user, role)).toMatchObject({ code: 0 })
   }
-  await using owned = await as('owner').queue(name, { legacy, attempts: 1, priorities: true })
+  if (isOld) {
+    await createShareQueue(as('root'), name, { priorities: true })
+    for (const user of ['api', 'worker', 'operator']) {
+      const refusal = `which this user may not do; open it once, or run klamm queue upgrade ${name}`
+      await expect(as(user).queue(name)).rejects.toThrow(refusal)
+    }
+  }
+  await using owned = await as('owner').queue(name, { attempts: 1, priorities: true })
   await using api = await as('api').queue<number>(name)
   await using work = await as('worker').queue<number>(name)
   await using operated = await as('operator').queue(name)

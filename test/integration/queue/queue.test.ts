@@ -129,11 +129,8 @@ test('a module that cannot be loaded stops the worker before it takes a job', as
   expect(await queue.getJobCounts()).toMatchObject({ waiting: 1, dead: 0 })
 })
 
-test.each([
-  ['mail', false],
-  ['legacy-mail', true],
-])('users who may only produce and consume can use the existing queue %s', async (name, legacy) => {
-  const options = { attempts: 3, ordered: true, legacy }
+test('users who may only produce and consume can use an existing queue', async () => {
+  const [name, options] = ['mail', { attempts: 3, ordered: true }]
   await using owned = await cluster.client().queue(name, options)
   await using admin = cluster.client().admin()
   const allow = (
@@ -173,7 +170,7 @@ test.each([
 
   await expect(api.worker(() => {}).waitUntilReady()).rejects.toMatchObject({
     // Both permissions are missing.
-    code: legacy ? 'GROUP_AUTHORIZATION_FAILED' : 'TOPIC_AUTHORIZATION_FAILED',
+    code: 'TOPIC_AUTHORIZATION_FAILED',
   })
   await expect(jobs[0]?.waitUntilFinished()).rejects.toMatchObject({
     code: 'TOPIC_AUTHORIZATION_FAILED',

@@ -65,9 +65,9 @@ test('jobs, output, records and offsets outlast any jump, also in a copy', async
   }
 })
 
-test('a legacy queue keeps its results, and a redriven dead letter stays redriven', async () => {
+test('a queue keeps its results, and a redriven dead letter stays redriven', async () => {
   await using cluster = await startTestCluster({ zones: 1 })
-  const first = await cluster.client().queue('mail', { legacy: true })
+  const first = await cluster.client().queue('mail')
   const dead = await first.add('fails', 0)
   let fails = true
   first.worker(() => {

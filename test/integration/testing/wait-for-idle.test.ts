@@ -15,8 +15,8 @@ import {
 
 const cluster = useTestCluster({ beforeAll, afterAll, beforeEach, afterEach }, { isolate: true })
 
-test.each([false, true])('a queue with a colon is no subscription (legacy: %s)', async legacy => {
-  const mail = await cluster.client().queue('orders:mail', { legacy })
+test('a queue with a colon is no subscription', async () => {
+  const mail = await cluster.client().queue('orders:mail')
   await expect(cluster.waitForIdle('orders', { timeoutMs: 500 })).rejects.toThrow('to be idle')
   await mail.add('waits', {})
   await cluster.waitForIdle(await cluster.client().queue('orders'))

@@ -1,6 +1,6 @@
 // The harness of explain.test.ts: each scenario gets a scene with a name, a client and a clock.
 
-import type { ConsumerOptions, Kafka, ProducerMessage } from '@klamm/client'
+import type { ConsumerOptions, Kafka, ProducerMessage, Queue } from '@klamm/client'
 import { type Simulation, simulate } from 'klamm/simulation'
 import { beforeAll, expect, test } from 'vitest'
 import type {
@@ -8,9 +8,15 @@ import type {
   Explanation,
 } from '../../../packages/inspect/src/explain/core/explanation.ts'
 import { explain } from '../../../packages/inspect/src/explain/explain.ts'
+import { passForApacheKafka } from '../queue/apache-kafka.ts'
 
 /** Time for members to join and commit, before the observation starts. */
 export const settleMs = 12_000
+
+const kafkaClientId = 'on-apache-kafka'
+const notOnKafka = 'which records are being processed or retried'
+/** The names of the scenes that are observed as on Apache Kafka. */
+const onKafka = new Set<string>()
 
 class Scene {
   readonly kafka: Kafka
@@ -21,6 +27,12 @@ class Scene {
     this.#world = world
     this.name = name
     this.kafka = world.client({ clientId: name })
+  }
+
+  /** The scene's queue, which it and its observer take for one on Apache Kafka. */
+  queueOnKafka(options?: { readonly attempts: number }): Promise<Queue> {
+    onKafka.add(this.name)
+    return this.#world.client({ clientId: kafkaClientId }).queue(this.name, options)
   }
 
   sleep(ms: number): Promise<void> {
@@ -70,7 +82,10 @@ class Scene {
 
   async explain(kind: ExplainKind, afterMs = settleMs): Promise<Explanation> {
     await this.sleep(afterMs)
-    return await explain(this.#world.client().core(), { kind, name: this.name })
+    return await explain(
+      this.#world.client(onKafka.has(this.name) ? { clientId: kafkaClientId } : {}).core(),
+      { kind, name: this.name },
+    )
   }
 }
 
@@ -101,6 +116,7 @@ export function useScenarios() {
       'group.initial.rebalance.delay.ms': 0,
     }
     return simulate({ seed: 1, brokers: 1, faults: [], config }, async world => {
+      using _ = passForApacheKafka(kafkaClientId)
       for (const [name, provoke] of provokers) results.set(name, provoke(new Scene(world, name)))
       await Promise.allSettled(results.values())
     })
@@ -120,7 +136,7 @@ export function useScenarios() {
       const found = [diagnosis, ...others].map(({ severity, code }) => `${severity} ${code}`)
       expect({ found: found.join(', '), unchecked }, text).toEqual({
         found: expected,
-        unchecked: [],
+        unchecked: onKafka.has(name) ? [{ what: notOnKafka, reason: expect.any(String) }] : [],
       })
       for (const fact of facts) expect(text).toMatch(fact)
     })

@@ -9,7 +9,7 @@ const scenario = useScenarios()
 type Scene = Parameters<Parameters<typeof scenario>[3]>[0]
 
 const open = (s: Scene, options: QueueOptions = {}, name = s.name) =>
-  s.kafka.queue(name, { ...options, legacy: false })
+  s.kafka.queue(name, { ...options })
 const jobs = (count: number, opts = {}) =>
   Array.from({ length: count }, () => ({ name: 'job', data: {}, opts }))
 const fail = (): never => {

@@ -100,7 +100,7 @@ describe('a topic', () => {
     'jobs',
     ['problem no_members', 'Queue jobs'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true })
+      const queue = await s.kafka.queue(s.name)
       s.every(1_000, () => queue.add('job', {}))
       return s.explain('topic')
     },
@@ -114,7 +114,6 @@ describe('a queue', () => {
     ['queue', 120_000, false],
     ['queue', 120_000, true],
     ['queue', 50_000, false],
-    ['group', 120_000, false],
   ] as const) {
     scenario(
       `fails every job with a back-off of ${delay} ms, ordered: ${ordered}, explained as a ${kind}`,
@@ -122,7 +121,6 @@ describe('a queue', () => {
       ['problem failing_record', 'none succeeded', /The last error, \d+ m?s ago: cannot parse/],
       async s => {
         const queue = await s.kafka.queue<string>(s.name, {
-          legacy: true,
           attempts: 10,
           ordered,
           backoff: { type: 'fixed', delay },
@@ -142,7 +140,6 @@ describe('a queue', () => {
     ['warning failing_record', '1 failed attempt: cannot parse'],
     async s => {
       const queue = await s.kafka.queue<string>(s.name, {
-        legacy: true,
         backoff: { type: 'fixed', delay: 120_000 },
       })
       queue.worker(({ data }) => fail(data))

@@ -117,7 +117,7 @@ describe('no false alarm', () => {
     'mail',
     ['ok healthy', '1 worker'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true })
+      const queue = await s.queueOnKafka()
       queue.worker(() => s.sleep(300), { concurrency: 5 })
       s.every(1_000, () => queue.add('job', {}))
       return s.explain('queue')
@@ -125,14 +125,16 @@ describe('no false alarm', () => {
   )
 
   scenario(
-    'a long job with no other waiting is healthy',
+    'a long record of a share group with no other waiting is healthy',
     'long',
     ['ok healthy', 'lag of 1'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true })
-      queue.worker(() => s.sleep(200_000))
-      await queue.add('job', {})
-      return s.explain('queue')
+      await s.topic(1)
+      const consumer = s.kafka.shareConsumer({ groupId: s.name, topics: [s.name] })
+      void consumer.run({ eachMessage: () => s.sleep(200_000) })
+      await s.sleep(8_000)
+      await s.kafka.producer().send({ topic: s.name, messages: records(1) })
+      return s.explain('group')
     },
   )
 })
@@ -307,16 +309,44 @@ describe('a consumer group that is blocked', () => {
 })
 
 describe('a share group', () => {
+  const share = async (s: Parameters<Parameters<typeof scenario>[3]>[0], configs = {}) => {
+    await s.topic(1, records(3))
+    const own = { 'share.auto.offset.reset': 'earliest', ...configs }
+    await s.kafka
+      .admin()
+      .alterConfigs({ resources: [{ type: 'group', name: s.name, configs: own }] })
+    return s.kafka.shareConsumer({ groupId: s.name, topics: [s.name] })
+  }
+
   scenario(
-    'of a queue is healthy without its priority topics',
-    'plain',
-    ['ok healthy'],
+    'has a record that is retried again and again',
+    'retried',
+    ['problem failing_record', 'record at offset 0', /The last error, .* ago: .*cannot parse/],
     async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true })
-      queue.worker(() => {})
+      const backoff = { 'klamm.backoff.type': 'fixed', 'klamm.backoff.ms': 2_000 }
+      const consumer = await share(s, { 'klamm.attempts': 100, ...backoff })
+      void consumer.run({ eachMessage: () => Promise.reject(new Error('cannot parse')) })
       return s.explain('group')
     },
   )
+
+  scenario('has a paused member', 'idling', ['problem stalled', 'acquire any records'], async s => {
+    const consumer = await share(s)
+    consumer.pause()
+    void consumer.run({ eachMessage: async () => {} })
+    return s.explain('group')
+  })
+
+  scenario('has a member that hangs', 'hanging', ['warning stalled', 'had at most'], async s => {
+    void (await share(s)).run({ eachMessage: () => s.sleep(200_000) })
+    return s.explain('group')
+  })
+
+  scenario('of a queue on Apache Kafka is healthy', 'plain', ['ok healthy'], async s => {
+    const queue = await s.queueOnKafka()
+    queue.worker(() => {})
+    return s.explain('group')
+  })
 
   scenario(
     'is slower than its producers',
@@ -371,7 +401,7 @@ describe('a topic', () => {
   )
 })
 
-describe('a queue', () => {
+describe('a queue on Apache Kafka', () => {
   const jobs = (count: number) => Array.from({ length: count }, () => ({ name: 'job', data: {} }))
   const fail = (): never => {
     throw new Error('the address is invalid')
@@ -382,39 +412,7 @@ describe('a queue', () => {
     'idle',
     ['problem no_members', 'no workers, and 3 jobs'],
     async s => {
-      await (await s.kafka.queue(s.name, { legacy: true })).addBulk(jobs(3))
-      return s.explain('queue')
-    },
-  )
-
-  scenario(
-    'has a job that is retried again and again',
-    'retried',
-    ['problem failing_record', 'job at offset 0', 'holds up'],
-    async s => {
-      const queue = await s.kafka.queue(s.name, {
-        legacy: true,
-        attempts: 100,
-        ordered: true,
-        backoff: { type: 'fixed', delay: 2_000 },
-      })
-      await queue.addBulk(jobs(3).map(job => ({ ...job, opts: { key: 'a' } })))
-      queue.worker(fail)
-      return s.explain('queue')
-    },
-  )
-
-  scenario(
-    'has a job whose retry was moved to the schedule topic',
-    'postponed',
-    ['problem failing_record', 'failed attempt: the address is invalid'],
-    async s => {
-      const queue = await s.kafka.queue(s.name, {
-        legacy: true,
-        backoff: { type: 'fixed', delay: 300_000 },
-      })
-      await queue.add('job', {})
-      queue.worker(fail)
+      await (await s.queueOnKafka()).addBulk(jobs(3))
       return s.explain('queue')
     },
   )
@@ -422,27 +420,17 @@ describe('a queue', () => {
   scenario(
     'turns its jobs into dead letters',
     'dying',
-    ['problem failing_record', 'the address is invalid', 'redrive dying --all'],
+    ['problem failing_record', 'became dead letters', 'peek dying --state dead'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true, attempts: 1 })
+      const queue = await s.queueOnKafka({ attempts: 2 })
       queue.worker(fail)
       s.every(2_000, () => queue.add('job', {}))
       return s.explain('queue')
     },
   )
 
-  scenario('waits for its rate limit', 'limited', ['warning quota', '1 job in 1 s'], async s => {
-    const queue = await s.kafka.queue(s.name, {
-      legacy: true,
-      limiter: { max: 1, duration: 1_000 },
-    })
-    await queue.addBulk(jobs(60))
-    queue.worker(() => {})
-    return s.explain('queue')
-  })
-
-  scenario('has a paused worker', 'paused', ['problem stalled', 'acquire any jobs'], async s => {
-    const queue = await s.kafka.queue(s.name, { legacy: true })
+  scenario('has a paused worker', 'paused', ['warning stalled', 'does not report'], async s => {
+    const queue = await s.queueOnKafka()
     const worker = queue.worker(() => {})
     await worker.waitUntilReady()
     await worker.pause()
@@ -454,9 +442,9 @@ describe('a queue', () => {
   scenario(
     'has a worker whose handler hangs',
     'busy',
-    ['warning stalled', 'had at most 1 job in progress'],
+    ['warning stalled', 'give the worker a `timeout`'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true })
+      const queue = await s.queueOnKafka()
       await queue.addBulk(jobs(3))
       queue.worker(() => s.sleep(200_000))
       return s.explain('queue')
@@ -468,7 +456,7 @@ describe('a queue', () => {
     'swamped',
     ['problem falling_behind', 'Add workers'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true })
+      const queue = await s.queueOnKafka()
       s.every(1_000, () => queue.addBulk(jobs(4)))
       queue.worker(() => s.sleep(1_000))
       return s.explain('queue')
@@ -480,26 +468,9 @@ describe('a queue', () => {
     'uncommitted',
     ['problem open_transaction', '3 jobs'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true })
+      const queue = await s.queueOnKafka()
       queue.worker(() => {})
       await s.openTransaction()
-      return s.explain('queue')
-    },
-  )
-
-  scenario(
-    'has a delayed job that its topic refuses',
-    'blocked',
-    ['problem stalled', 'Job keyless was due 2 min ago'],
-    async s => {
-      const queue = await s.kafka.queue(s.name, { legacy: true })
-      queue.worker(() => {})
-      const configs = { 'cleanup.policy': 'compact,delete' }
-      await s.kafka.admin().alterConfigs({ resources: [{ type: 'topic', name: s.name, configs }] })
-      const headers = { 'klamm.at': `${s.kafka.core().env.clock.wallMs() - 110_000}` }
-      await s.kafka
-        .producer()
-        .send({ topic: `${s.name}.later`, messages: [{ key: 'keyless', value: '{}', headers }] })
       return s.explain('queue')
     },
   )

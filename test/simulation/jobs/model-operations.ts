@@ -7,7 +7,14 @@ import { nameOf } from './scenario.ts'
 /** Stands for any refusal. */
 export const refused = 'refused'
 
+type Import = JobOperation<'importDead' | 'importEnded' | 'endMigration'>
+
+function isImport(operation: JobOperation): operation is Import {
+  return ['importDead', 'importEnded', 'endMigration'].includes(operation.op)
+}
+
 export function predict(model: Model, operation: JobOperation): unknown {
+  if (isImport(operation)) return refused
   switch (operation.op) {
     case 'add':
       return add(model, operation.job)
@@ -63,7 +70,6 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'bullmq':
     case 'deliver':
     case 'feed':
-    case 'importDead':
     case 'erase':
     case 'forgetRelated':
     case 'reclaim':

@@ -12,10 +12,10 @@ import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
 import { digits, quoted } from '../../../packages/broker/src/jobs/table/core/key-parts.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
+import { migrateUnderLoad } from '../jobs/migration-load.ts'
 import { simulateNames } from '../jobs/names.ts'
 import { scenarioOf } from '../jobs/scenario.ts'
 import { simulateJobs } from '../jobs/simulation.ts'
-import { upgradeUnderLoad } from '../jobs/upgrade-load.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method, type Undo } from './mutation.ts'
 import { together } from './patching.ts'
@@ -48,7 +48,7 @@ function sending(change: (operation: JobOperation) => JobOperation): () => Undo 
 
 function upgradeBug(name: string, what: string, apply: () => Undo): Mutation {
   const hunt = (seed: number): Promise<Error | undefined> =>
-    upgradeUnderLoad(seed).then(
+    migrateUnderLoad(seed).then(
       () => undefined,
       (error: unknown) => (error instanceof Violation ? error : undefined),
     )

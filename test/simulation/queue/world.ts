@@ -13,6 +13,7 @@ import type {
 } from '@klamm/client'
 import { type Simulation, simulate } from 'klamm/simulation'
 import { expect } from 'vitest'
+import { passForApacheKafka } from './apache-kafka.ts'
 
 export const config = {
   'offsets.topic.num.partitions': 1,
@@ -22,32 +23,21 @@ export const config = {
 
 type Body = (kafka: Kafka, world: Simulation, isStore: boolean) => Promise<void>
 
-/** Makes the queues that the world's clients create job stores, or queues of the earlier kind. */
-export function createsStores(world: Simulation, isStore: boolean): void {
-  const client = world.client.bind(world)
-  world.client = options => {
-    const kafka = client(options)
-    const queue = kafka.queue.bind(kafka)
-    kafka.queue = (name, given) => queue(name, { legacy: !isStore, ...given })
-    return kafka
-  }
-}
-
 function run(kinds: readonly boolean[], body: Body, brokers: number): () => Promise<void> {
   return async () => {
     for (const isStore of kinds) {
-      await simulate({ seed: 1, brokers, faults: [], config, limit: '30h' }, world => {
-        createsStores(world, isStore)
-        return body(world.client(), world, isStore)
+      await simulate({ seed: 1, brokers, faults: [], config, limit: '30h' }, async world => {
+        using _ = isStore ? undefined : passForApacheKafka()
+        await body(world.client(), world, isStore)
       }).catch((error: Error) => {
-        error.message = `${isStore ? 'on a job store' : 'on a legacy queue'} ${error.message}`
+        error.message = `${isStore ? 'on a job store' : 'on Apache Kafka'} ${error.message}`
         throw error
       })
     }
   }
 }
 
-/** Runs a test on both kinds of queue. */
+/** Runs a test on a job store, and as on Apache Kafka. */
 export function inWorld(body: Body, brokers = 1): () => Promise<void> {
   return run([false, true], body, brokers)
 }
@@ -56,13 +46,13 @@ export function onStore(body: Body, brokers = 1): () => Promise<void> {
   return run([true], body, brokers)
 }
 
-export function onLegacy(body: Body, brokers = 1): () => Promise<void> {
+export function onKafka(body: Body, brokers = 1): () => Promise<void> {
   return run([false], body, brokers)
 }
 
 /** For a test that patches a class, and so needs a run of its own for each kind. */
 export const kinds = [
-  ['a legacy queue', onLegacy],
+  ['a queue on Apache Kafka', onKafka],
   ['a job store', onStore],
 ] as const
 

@@ -232,7 +232,7 @@ test(
 describe('a queue', () => {
   test(
     'delays jobs and results in an outage, and uses up no attempt',
-    inWorld(async (kafka, world) => {
+    onStore(async (kafka, world) => {
       const registry = new ScriptedRegistry(world)
       const open = () => {
         const serdes = { data: registry.serde('first'), result: registry.serde('second') }
@@ -299,7 +299,7 @@ describe('a queue', () => {
 
   test(
     'makes a job with an unknown id a dead letter, and runs the next one',
-    inWorld(async (kafka, world) => {
+    onStore(async (kafka, world) => {
       const queue = await kafka.queue('orders', { data: new ScriptedRegistry(world).serde() })
       const messages = [record(9, 1), record(1, 2)].map(value => ({ value }))
       await kafka.producer().send({ topic: queue.topic, messages })

@@ -1,6 +1,7 @@
 // Times that a broker stored while its clock was ahead do not hold jobs back afterwards.
 
 import { expect, test } from 'vitest'
+import { createShareQueue, ShareQueue } from '../share/share-queue.ts'
 import { ScheduleCluster } from './schedule-cluster.ts'
 
 const hourMs = 3_600_000
@@ -88,13 +89,14 @@ test.each([
 ])('a retry that waits %s runs after its back-off', async (_, delay) => {
   const site = await ScheduleCluster.start({ config })
   const backoff = { type: 'fixed', delay, jitter: 0 } as const
-  const queue = await site.settle(site.kafka.queue('mail', { legacy: true, backoff }))
+  await site.settle(createShareQueue(site.kafka, 'mail', { backoff }))
+  const queue = new ShareQueue(site.kafka, 'mail')
   const runsMs: number[] = []
-  const worker = queue.worker(job => {
+  queue.worker(job => {
     runsMs.push(site.wallMs)
     if (job.attemptsMade === 0) throw new Error('once')
   })
-  await site.settle(worker.waitUntilReady())
+  await site.runFor(10_000)
   await ahead(site, monthMs, () => site.settle(queue.add('a', 1)))
   await restart(site)
   await site.until(() => runsMs.length === 2)

@@ -1,12 +1,13 @@
 // Jobs that kill their worker's process, among good jobs; a killed process is restarted (QUE-8,
 // SHR-7). Random faults kill workers too, but never because of a job.
 
-import { type Job, Kafka } from '@klamm/client'
+import { Kafka } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { demand } from '../violation.ts'
 import { LockChecker } from './lock-checker.ts'
 import { shareConfigs } from './share-options.ts'
+import { createShareQueue, ShareQueue } from './share-queue.ts'
 import { neverStored } from './stored-states.ts'
 
 export interface PoisonOptions {
@@ -52,32 +53,27 @@ async function operate(world: SimWorld, options: PoisonOptions): Promise<number>
   const { rounds = 1, poison = [4], processes = 1, partitions = 1 } = options
   const env = world.node('operator').start()
   const kafka = new Kafka({ brokers, env })
-  const queues = []
   for (const [i, attempts] of options.attempts.entries()) {
-    const queue = await kafka.queue<number>(`q${i}`, {
-      attempts,
-      partitions,
-      legacy: !options.isStore,
-    })
+    if (options.isStore) await kafka.queue(`q${i}`, { attempts, partitions })
+    else await createShareQueue(kafka, `q${i}`, { attempts, partitions })
     for (let n = 0; n < 10 * rounds; n++) {
       const name = i === 0 && poison.includes(n) ? 'poison' : 'good'
       const messages = [
         { value: `${n}`, partition: n % partitions, headers: { 'klamm.name': name } },
       ]
       await using producer = kafka.producer()
-      await producer.send({ topic: queue.name, messages })
+      await producer.send({ topic: `q${i}`, messages })
     }
-    queues.push(queue)
   }
   let kills = 0
   for (let i = 0; i < processes; i++) startProcess(world, `process-${i}`, options, () => kills++)
   const dead: string[] = []
-  for (const queue of queues) {
+  for (const name of options.attempts.map((_, i) => `q${i}`)) {
+    const queue = options.isStore ? await storeNamed(kafka, name) : new ShareQueue(kafka, name)
     for (let unfinished = 1; unfinished > 0; await env.clock.sleep(2_000)) {
-      const { waiting, active, delayed } = await queue.getJobCounts()
-      unfinished = waiting + active + delayed
+      unfinished = await queue.unfinished()
     }
-    for (const { data } of await queue.deadLetters.list()) dead.push(`${queue.name}:${data}`)
+    for (const data of await queue.deadData()) dead.push(`${name}:${data}`)
   }
   const expected = poison.map(n => `q0:${n}`).sort()
   demand('QUE-8', dead.sort().join() === expected.join(), () => {
@@ -86,13 +82,24 @@ async function operate(world: SimWorld, options: PoisonOptions): Promise<number>
   return kills
 }
 
+async function storeNamed(kafka: Kafka, name: string) {
+  const queue = await kafka.queue(name)
+  return {
+    unfinished: async (): Promise<number> => {
+      const { waiting, active, delayed } = await queue.getJobCounts()
+      return waiting + active + delayed
+    },
+    deadData: async () => (await queue.deadLetters.list()).map(({ data }) => data),
+  }
+}
+
 function startProcess(world: SimWorld, name: string, options: PoisonOptions, onKill: () => void) {
   const { attempts, workers = 1, concurrency = 10, killAfterMs = 300 } = options
   const node = world.node(name)
   const start = async (): Promise<void> => {
     const env = node.start()
     const kafka = new Kafka({ brokers, env })
-    const handler = async (job: Job): Promise<void> => {
+    const handler = async (job: { name: string }): Promise<void> => {
       if (job.name === 'poison') {
         env.clock.setTimer(killAfterMs, () => {
           onKill()
@@ -102,7 +109,9 @@ function startProcess(world: SimWorld, name: string, options: PoisonOptions, onK
       }
       await env.clock.sleep(1_500)
     }
-    for (const queue of await Promise.all(attempts.map((_, i) => kafka.queue(`q${i}`)))) {
+    const open = async (name: string) =>
+      options.isStore ? await kafka.queue(name) : new ShareQueue(kafka, name)
+    for (const queue of await Promise.all(attempts.map((_, i) => open(`q${i}`)))) {
       for (let i = 0; i < workers; i++) queue.worker(handler, { concurrency })
     }
   }

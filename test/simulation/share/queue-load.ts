@@ -16,12 +16,13 @@ import {
   type QueueLoadOptions,
   shareMachines,
 } from './share-options.ts'
+import { createShareQueue, ShareQueue } from './share-queue.ts'
 import { Working } from './working.ts'
 
 export function settingsOf(
   context: ShareContext,
   load: QueueLoadOptions,
-): QueueProgramOptions['settings'] {
+): NonNullable<QueueProgramOptions['settings']> {
   const { partitions, order, backoffMs: delay, limiter = false } = load
   return {
     partitions,
@@ -80,19 +81,13 @@ export async function prepareQueue(
   context: ShareContext,
   load: QueueLoadOptions,
 ): Promise<Consumers> {
-  const settings = settingsOf(context, load)
-  await (await context.kafka.queue(queueName, { ...settings, legacy: true })).close()
+  await createShareQueue(context.kafka, queueName, settingsOf(context, load))
   const priorities =
     load.order === 'priorities' ? (['high', 'normal', 'low'] as const) : (['normal'] as const)
   const topics = await admin.describeTopics(
     priorities.map(each => priorityTopicOf(queueName, each)),
   )
-  return new QueueLoad(
-    context,
-    load,
-    settings,
-    new Map(topics.map(each => [each.topic, each.topicId])),
-  )
+  return new QueueLoad(context, load, new Map(topics.map(each => [each.topic, each.topicId])))
 }
 
 class QueueLoad implements Consumers {
@@ -114,7 +109,6 @@ class QueueLoad implements Consumers {
   constructor(
     context: ShareContext,
     load: QueueLoadOptions,
-    settings: QueueProgramOptions['settings'],
     topicIds: ReadonlyMap<string, string>,
   ) {
     const { checkers } = context
@@ -126,12 +120,7 @@ class QueueLoad implements Consumers {
       return Array.from({ length: load.partitions }, (_, i) => new JobLog(checkers, topic, i))
     })
     this.#deadLetters = new JobLog(checkers, deadLetterTopicOf(queueName), 0)
-    const machines = queueMachines(
-      context,
-      load,
-      { jobs: this.#jobs, settings },
-      () => this.#skippedMs,
-    )
+    const machines = queueMachines(context, load, { jobs: this.#jobs }, () => this.#skippedMs)
     this.writers = machines.writers
     this.consumers = machines.consumers
   }
@@ -169,8 +158,9 @@ class QueueLoad implements Consumers {
     this.#lastTickMs ??= clock.wallMs()
     const ticks = this.#history().records.map(record => tickOf(record) ?? 0)
     if (Math.max(0, ...ticks) < this.#lastTickMs) return 'the cron schedule adds no more jobs'
-    await using queue = await kafka.queue(queueName, { create: false })
+    const queue = new ShareQueue(kafka, queueName)
     await queue.removeJobScheduler(schedulerId)
+    await queue.close()
     this.#hasScheduler = false
     return 'the cron schedule was removed only now'
   }

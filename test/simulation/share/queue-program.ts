@@ -1,16 +1,29 @@
 // The base class of adders and workers: a program that opens the queue, retrying for as long as
 // necessary, and closes it.
 
-import type { Queue, QueueOptions } from '@klamm/client'
+import type { QueueOptions } from '@klamm/client'
 import type { ClientProcess, Program } from '../clients/machine.ts'
 import { type JobGhost, queueName } from './job-ghost.ts'
+import { type ShareJob, ShareQueue, type ShareWorker } from './share-queue.ts'
 import { requireKafkaError } from './sharing.ts'
 
-export type JobQueue = Queue<string, string | undefined>
+/** What the programs use of a `Queue` or a `ShareQueue`. */
+export interface JobQueue
+  extends Pick<ShareQueue<string>, 'addBulk' | 'cancel' | 'upsertJobScheduler' | 'close'> {
+  add(name: string, data: string): Promise<unknown>
+  worker(
+    handler: (
+      job: ShareJob<string>,
+      context: { signal: AbortSignal },
+    ) => Promise<string | undefined>,
+    options: { concurrency: number; timeout: number },
+  ): ShareWorker<string>
+}
 
 export interface QueueProgramOptions {
   readonly jobs: JobGhost
-  readonly settings: QueueOptions<string, string | undefined>
+  /** Those of a job store. Without them, the queue is a share group. */
+  readonly settings?: QueueOptions<string, string | undefined>
   /** Called when a broker has acknowledged something, which is the best moment for a power cut. */
   readonly onPromise: () => void
 }
@@ -58,9 +71,11 @@ export abstract class QueueProgram<Options extends QueueProgramOptions> implemen
   async #open(): Promise<JobQueue | undefined> {
     const { kafka, clock } = this.process
     const { signal } = this.#abort
+    const { settings } = this.options
+    if (settings === undefined) return new ShareQueue<string>(kafka, queueName)
     while (!signal.aborted) {
       try {
-        return await kafka.queue(queueName, { legacy: true, ...this.options.settings, signal })
+        return await kafka.queue(queueName, { ...settings, signal })
       } catch (error) {
         requireKafkaError(error)
         await clock.sleep(100)

@@ -1,15 +1,15 @@
 // The adders and workers of `queue-load.ts` on a job store. The checks use only the public client:
 // they compare what the programs were told and saw with the queue's final listing.
 
-import type { JobInfo } from '@klamm/client'
+import type { JobInfo, Queue } from '@klamm/client'
 import { demand } from '../violation.ts'
 import { schedulerId } from './adding.ts'
 import { cronData, cronIntervalMs, JobGhost, jobName, queueName } from './job-ghost.ts'
 import { queueMachines, settingsOf } from './queue-load.ts'
-import type { JobQueue } from './queue-program.ts'
 import type { Consumers, ShareContext } from './share-load.ts'
 import type { QueueLoadOptions } from './share-options.ts'
 
+type JobQueue = Queue<string, string | undefined>
 type Listed = JobInfo<string, string | undefined>
 
 export async function prepareStore(
@@ -17,9 +17,8 @@ export async function prepareStore(
   load: QueueLoadOptions,
 ): Promise<Consumers> {
   const { kafka, clock, checkers, share } = context
-  const settings = { ...settingsOf(context, load), legacy: false }
+  const settings = settingsOf(context, load)
   const queue: JobQueue = await kafka.queue(queueName, settings)
-  demand('setup', queue.isStore, () => 'the queue must be a job store')
   const ghost = new JobGhost()
   let listed: readonly Listed[] = []
   let hasScheduler = load.hasCron

@@ -2,10 +2,11 @@
 //
 // QUE-2 no job starts before its time
 
-import { type Job, KafkaError, UnrecoverableError } from '@klamm/client'
+import { KafkaError, UnrecoverableError } from '@klamm/client'
 import { demand } from '../violation.ts'
 import { cronData, type JobRun, jobName } from './job-ghost.ts'
 import { type JobQueue, QueueProgram, type QueueProgramOptions } from './queue-program.ts'
+import type { ShareJob } from './share-queue.ts'
 import { requireUnreachable } from './sharing.ts'
 
 export interface WorkingOptions extends QueueProgramOptions {
@@ -37,7 +38,7 @@ export class Working extends QueueProgram<WorkingOptions> {
   }
 
   async #handle(
-    { id, data, attemptsMade }: Job<string>,
+    { id, data, attemptsMade }: ShareJob<string>,
     signal: AbortSignal,
   ): Promise<string | undefined> {
     const { clock, random, spawn } = this.process

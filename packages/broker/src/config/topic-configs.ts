@@ -180,7 +180,7 @@ export const topicConfigs = {
     type: 'boolean',
     default: 'false',
     doc:
-      'Set by klamm queue upgrade, together with klamm.queue.store: the store takes over the ' +
+      'Set by the migration of a queue, together with klamm.queue.store: the store takes over the ' +
       'state of the share group.',
   },
   'klamm.schedule.target': {

@@ -136,7 +136,7 @@ function cloneNotice(unpaused: readonly string[]): string[] {
     '',
     'Give the clone a backup URL of its own, or none. Resume a queue with: klamm queue resume NAME',
     ...(unpaused.length > 0
-      ? [`These queues have no job store, and are NOT paused: ${unpaused.join(', ')}`]
+      ? [`These queues are not migrated yet, and are NOT paused: ${unpaused.join(', ')}`]
       : []),
   ]
 }

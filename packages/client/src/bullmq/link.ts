@@ -159,7 +159,7 @@ export class Link {
     this.#leave(store)
     try {
       await store.lanes.close(deliveryMs)
-      await deleteQueue(store.context, true)
+      await deleteQueue(store.context)
     } catch (error) {
       if (!isDenied(error) && !hasCode(error, 'NON_EMPTY_GROUP', 'TOPIC_DELETION_DISABLED'))
         throw error
@@ -229,10 +229,7 @@ export class Link {
     if (!found.level.has('stores')) throw noStores()
     const context = { ...found, openCore }
     core.metadata.invalidate(context.topics.normal)
-    if (!(await setUp(context, options)).isStore) {
-      const problem = `the queue ${found.name} exists, but was not created for BullMQ`
-      throw new KafkaError('INVALID_REQUEST', `${problem}; choose another name or prefix`)
-    }
+    await setUp(context, options)
     const leaders = new Leaders(context, polls)
     try {
       await leaders.query(0, { op: 'bullmq', queries: [{ get: 'overview' }] })

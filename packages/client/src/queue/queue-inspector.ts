@@ -5,9 +5,8 @@ import { queueTopicConfigs } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { schedulersOf } from './adding/schedulers.ts'
-import { listCronRecords } from './cluster/cron-records.ts'
+import { TopicInspector } from './apache-kafka/topic-inspector.ts'
 import {
-  controlState,
   exists,
   findQueue,
   notFound,
@@ -15,32 +14,33 @@ import {
   readableConfigs,
   readSettings,
   type TopicRole,
-  type TopicState,
+  type TopicStates,
   topicStates,
 } from './cluster/stored-queue.ts'
 import { checkQueueName } from './common/topics.ts'
 import { summarize } from './finding/job-reader.ts'
-import { TopicInspector } from './older-levels.ts'
+import { isMigrated, notMigrated, wasShareGroup } from './setup/migration/migration.ts'
 import { describeSettings } from './setup/overrides.ts'
 import { isJobStore, leadersOf, summariesOf } from './setup/upkeep.ts'
 import type { QueueSummary } from './types/lookup-types.ts'
 import type { SettingInfo } from './types/setting-types.ts'
 import type { JobScheduler, QueueSettings } from './types/types.ts'
 
-type States = Readonly<Record<TopicRole, TopicState>>
-
 export class QueueInspector {
   readonly name: string
   /** The main topic, and the id of the group. */
   readonly topic: string
   readonly core: ClientCore
-  readonly isStore: boolean
-  /** For a job store, only its `delayed` applies. */
-  readonly legacy: TopicInspector
+  /** Set on Apache Kafka, where a queue has no job store. */
+  readonly onKafka: TopicInspector | undefined
   readonly #context: QueueContext
-  readonly #states: States
+  readonly #states: TopicStates
+  readonly #wasShareGroup: boolean
 
-  /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if there is no such queue. */
+  /**
+   * Rejects with UNKNOWN_TOPIC_OR_PARTITION if there is no such queue, and with
+   * ERR_UNSUPPORTED_VERSION if it has to be migrated first.
+   */
   static async open(core: ClientCore, name: string): Promise<QueueInspector> {
     checkQueueName(name)
     const address = await findQueue(core, name)
@@ -57,17 +57,16 @@ export class QueueInspector {
     const isStore = configs
       ? configs.get(queueTopicConfigs.store)?.value === 'true'
       : await isJobStore(context)
-    // Nothing in a store waits for its control topic.
-    const control = isStore ? 'missing' : await controlState(address)
-    return new QueueInspector(context, { ...states, control }, isStore)
+    if (context.isKlamm && !isStore) throw notMigrated(name)
+    return new QueueInspector(context, states, wasShareGroup(configs))
   }
 
-  private constructor(context: QueueContext, states: States, isStore: boolean) {
+  private constructor(context: QueueContext, states: TopicStates, wasShareGroup: boolean) {
     this.name = context.name
     this.topic = context.topics.normal
     this.core = context.core
-    this.isStore = isStore
-    this.legacy = new TopicInspector(context)
+    this.onKafka = context.isKlamm ? undefined : new TopicInspector(context)
+    this.#wasShareGroup = wasShareGroup
     this.#context = context
     this.#states = states
   }
@@ -84,6 +83,13 @@ export class QueueInspector {
     return await summarize({ leaders, context: this.#context })
   }
 
+  /** Whether the dead letters and results from before the queue's migration may be missing. */
+  async isMigrating(): Promise<boolean> {
+    if (!this.#wasShareGroup) return false
+    using leaders = await leadersOf(this.#context)
+    return (await isMigrated(leaders)) === false
+  }
+
   /** The messages of a job store that have not reached other queues and partitions yet. */
   async undelivered(): Promise<number> {
     return (await summariesOf(this.#context)).reduce((sum, { outbox }) => sum + outbox, 0)
@@ -92,13 +98,12 @@ export class QueueInspector {
   /** Includes the declared ones that an operator has removed. */
   async schedulers(limit: number): Promise<JobScheduler[]> {
     if (!this.#context.isKlamm) return []
-    if (!this.isStore) return await listCronRecords(this.#context, limit)
     using leaders = await leadersOf(this.#context)
     return await schedulersOf({ leaders, context: this.#context }, limit, true)
   }
 
   describeSettings(): Promise<SettingInfo[]> {
-    return describeSettings(this.#context, this.isStore)
+    return describeSettings(this.#context)
   }
 
   settings(): Promise<QueueSettings> {

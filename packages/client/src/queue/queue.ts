@@ -10,10 +10,11 @@ import type { Serde } from '../serde/serde.ts'
 import { WaitingWrites } from '../serde/waiting-writes.ts'
 import { unlimitedCloseOf } from '../unlimited-close.ts'
 import type { StoreHost } from './adding/store-host.ts'
+import { KafkaQueue } from './apache-kafka/kafka-queue.ts'
 import type { JobReceipt, QueueParts } from './backend/backend.ts'
 import { DeadLetters } from './backend/dead-letters.ts'
 import type { JobSelector } from './backend/selector.ts'
-import { type QueueContext, readSettings } from './cluster/stored-queue.ts'
+import { type QueueContext, readableConfigs, readSettings } from './cluster/stored-queue.ts'
 import { inMs } from './common/durations.ts'
 import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './common/limits.ts'
 import {
@@ -22,15 +23,7 @@ import {
   declareSchedulers,
   isOpen,
 } from './definitions/definitions.ts'
-import { closedError, hasCode, needsStore } from './errors/errors.ts'
-import {
-  earlierJobsArrived,
-  importDeadLetters,
-  LegacyQueue,
-  makeStore,
-  wasUpgraded,
-  watchForUpgrade,
-} from './older-levels.ts'
+import { closedError, needsKlamm } from './errors/errors.ts'
 import {
   checkJobId,
   checkJobOptions,
@@ -49,6 +42,7 @@ import { outputResponse } from './output/output-response.ts'
 import { Payloads, schedulerPrefix } from './payloads/records.ts'
 import { usedBy } from './queue-references.ts'
 import { warnOf } from './setup/declaring.ts'
+import { requireMigrated, wasShareGroup } from './setup/migration/migration.ts'
 import {
   clearOverrides,
   describeSettings,
@@ -105,7 +99,6 @@ import {
   defaultCloseMs,
   destroy,
   hasUnconfirmedResults,
-  moveTo,
   start,
   Worker,
   workerOptionNames,
@@ -119,7 +112,6 @@ export interface QueueHost extends StoreHost {
 /** The symbols that name the `Queue` methods that are internal to this package. */
 export const storeFor = Symbol('storeFor')
 export const selector = Symbol('selector')
-export const switchToStore = Symbol('switchToStore')
 
 const addOptionNames = ['transaction', 'db', 'autocommit', 'signal']
 const singleAddOptionNames = [...jobOptionNames, ...addOptionNames]
@@ -159,7 +151,7 @@ export class Queue<
   /** Undefined unless the serializer of the data has an asynchronous step. */
   readonly #unprepared: WaitingWrites | undefined
   readonly #outboxTable: string | undefined
-  #backend: Backend<ReadData, ReadResult>
+  readonly #backend: Backend<ReadData, ReadResult>
   readonly #lazy: { producer?: Producer } = {}
   #isClosing = false
   #closeAtMs = Number.POSITIVE_INFINITY
@@ -174,7 +166,6 @@ export class Queue<
     const { core, name, topics } = context
     this.name = name
     this.topic = topics.normal
-    this.deadLetters = new DeadLetters(() => this.#backend.deadLetters)
     this.#context = context
     this.#host = host
     this.#opened = opened
@@ -191,24 +182,19 @@ export class Queue<
       producer: lazyProducer(context, this.#lazy),
     }
     if (this.#parts.data.preparesEncoding) this.#unprepared = new WaitingWrites(core, deliveryMs)
-    this.#backend = opened.isStore
+    this.#backend = context.isKlamm
       ? new StoreQueue(this.#parts, opened, host)
-      : new LegacyQueue(this.#parts, opened)
+      : new KafkaQueue(this.#parts)
+    this.deadLetters = new DeadLetters(this.#backend.deadLetters)
     closeWithCore(context, this.#backend, this.#unprepared)
-    if (!opened.isStore)
-      watchForUpgrade(
-        context,
-        () => this.isStore,
-        () => this[switchToStore](),
-      )
   }
 
   /**
-   * Whether the queue is a job store. If not, the methods and options that are new in 0.3.0 reject
-   * with ERR_UNSUPPORTED_VERSION.
+   * True on Klamm, where every queue is a job store. On Apache Kafka it is false, and the methods
+   * and options that need a store reject with ERR_UNSUPPORTED_VERSION.
    */
   get isStore(): boolean {
-    return this.#backend instanceof StoreQueue
+    return this.#context.isKlamm
   }
 
   /**
@@ -224,9 +210,8 @@ export class Queue<
     if (options !== undefined) checkNames('a job', options, singleAddOptionNames)
     const job = { name, data, opts: options }
     checkJob(job, options ?? noOptions)
-    const backend = this.#backend
     const [receipt] = await this.#add([job], options ?? noOptions)
-    return this.#added(name, receipt as JobReceipt, backend)
+    return this.#added(name, receipt as JobReceipt)
   }
 
   /**
@@ -246,9 +231,8 @@ export class Queue<
       checkJob(job, options)
       return job.name
     })
-    const backend = this.#backend
     const receipts = await this.#add(jobs, options)
-    return receipts.map((receipt, i) => this.#added(names[i] as string, receipt, backend))
+    return receipts.map((receipt, i) => this.#added(names[i] as string, receipt))
   }
 
   /**
@@ -331,7 +315,7 @@ export class Queue<
     options?: WithDurations<WaitOptions, Form>,
   ): Promise<ReadResult> {
     checkJobId(id)
-    return await this.#wait({ id }, this.#backend, options)
+    return await this.#backend.wait({ id }, waitOptionsOf(options))
   }
 
   /**
@@ -409,7 +393,7 @@ export class Queue<
 
   /** Lists the settings with their sources, and marks those that are no longer declared. */
   describeSettings(): Promise<SettingInfo[]> {
-    return usedBy(describeSettings(this.#context, this.isStore), this)
+    return usedBy(describeSettings(this.#context), this)
   }
 
   /** Sets values that apply instead of those in the code, until `clearOverrides`. */
@@ -439,15 +423,7 @@ export class Queue<
 
   /** Lists the due jobs that are not finished, including running ones, in the order they run. */
   async getWaiting(options: ListOptions = {}): Promise<WaitingJob<ReadData>[]> {
-    const limit = limitOf('getWaiting', options)
-    try {
-      return await this.#backend.reader.waiting(limit)
-    } catch (error) {
-      // A store refuses to be listed from its topic, so the queue has been upgraded.
-      if (!hasCode(error, 'UNSUPPORTED_VERSION') || !this.#context.isKlamm) throw error
-      if (await wasUpgraded(this.#context)) this[switchToStore]()
-      return await this.#backend.reader.waiting(limit)
-    }
+    return await this.#backend.reader.waiting(limitOf('getWaiting', options))
   }
 
   /** Lists delayed jobs, starting with the one that is due soonest. */
@@ -642,16 +618,15 @@ export class Queue<
   }
 
   /**
-   * Turns a queue from before 0.3.0 into a job store, with its jobs and dead letters. This cannot
-   * be undone. It is safe while the queue is in use, and to repeat. Rejects with
-   * ERR_UNSUPPORTED_VERSION on Apache Kafka and below `klamm.version` 4.
+   * Opening a queue in an earlier format migrates it, but may leave its dead letters and results
+   * for later. This imports them, or rejects with the reason. It does nothing for any other queue.
    */
   async upgrade(): Promise<void> {
     this.#requireOpen()
-    await makeStore(this.#context, this.isStore)
-    this[switchToStore]()
-    this.#requireOpen()
-    await importDeadLetters(this.#context, this[storeFor]('upgrade').operations)
+    this[storeFor]('upgrading a queue')
+    const topic = { type: 'topic', name: this.topic } as const
+    const [configs] = await readableConfigs(this.#context.core, [topic])
+    if (wasShareGroup(configs)) await usedBy(requireMigrated(this.#context), this)
   }
 
   /**
@@ -660,7 +635,7 @@ export class Queue<
    */
   async delete(): Promise<void> {
     await Promise.all([...this.#workers].map(worker => worker.close({ timeoutMs: 0 })))
-    await deleteQueue(this.#context, this.isStore)
+    await deleteQueue(this.#context)
     await this.close({ timeoutMs: 0 })
   }
 
@@ -694,8 +669,8 @@ export class Queue<
   /** @private A definition calls it once, also without schedulers. */
   async [declareSchedulers](schedulers: DefinedSchedulers | undefined): Promise<void> {
     const { declaring } = this.#opened
-    if (schedulers?.size && declaring === undefined) {
-      const { message } = needsStore(this.#context, 'the option schedulers')
+    if (schedulers?.size && !this.isStore) {
+      const { message } = needsKlamm('the option schedulers')
       warnOf(this.#context, `the declared schedulers are not running: ${message}`)
     }
     if (declaring?.build === undefined) return
@@ -714,25 +689,15 @@ export class Queue<
     await this.#opened.declaring?.onWorker(isOwner)
   }
 
-  /** @private Returns the store, or throws that `feature` needs one. */
+  /** @private Returns the store, or throws that `feature` needs Klamm. */
   [storeFor](feature: string): StoreQueue<ReadData, ReadResult> {
     if (this.#backend instanceof StoreQueue) return this.#backend
-    throw needsStore(this.#context, feature)
+    throw needsKlamm(feature)
   }
 
   /** @private */
   [selector](): JobSelector<ReadData, ReadResult> {
     return usedBy(this.#backend.selector(), this)
-  }
-
-  /** @private Call once the queue was upgraded. The workers move to the store. */
-  [switchToStore](): void {
-    if (this.isStore || this.#isClosing || this.#context.core.scope.signal.aborted) return
-    const store = new StoreQueue(this.#parts, this.#opened, this.#host)
-    store.adder.follow(earlierJobsArrived(this.#context, this.#parts.producer(), this.#opened))
-    this.#backend = store
-    for (const worker of this.#workers) worker[moveTo](store)
-    closeWithCore(this.#context, store)
   }
 
   readonly #shutDown = once(async () => {
@@ -752,9 +717,9 @@ export class Queue<
 
   #add(given: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
     const jobs: readonly BulkJob<ReadData>[] = written(given)
-    if (this.#unprepared === undefined) return this.#addNow(this.#backend, jobs, options)
-    const [backend, copy] = [this.#backend, [...jobs]]
-    return this.#write(options.signal, async () => await this.#addNow(backend, copy, options))
+    if (this.#unprepared === undefined) return this.#addNow(jobs, options)
+    const copy = [...jobs]
+    return this.#write(options.signal, async () => await this.#addNow(copy, options))
   }
 
   /** Starts a call that serializes job data, after the earlier ones. */
@@ -764,12 +729,8 @@ export class Queue<
     return this.#unprepared.run({ topics: [this.topic], signal, prepare, start })
   }
 
-  #addNow(
-    backend: Backend<ReadData, ReadResult>,
-    jobs: readonly BulkJob<ReadData>[],
-    options: AddOptions,
-  ): Promise<JobReceipt[]> {
-    if (options.db === undefined) return backend.add(jobs, options)
+  #addNow(jobs: readonly BulkJob<ReadData>[], options: AddOptions): Promise<JobReceipt[]> {
+    if (options.db === undefined) return this.#backend.add(jobs, options)
     this.#requireOpen()
     const { adder } = this[storeFor]('the option db')
     return insertJobs(adder, { queue: this.name, table: this.#outboxTable }, jobs, options)
@@ -802,23 +763,11 @@ export class Queue<
     return written(worker)
   }
 
-  #added(
-    name: string,
-    receipt: JobReceipt,
-    backend: Backend<ReadData, ReadResult>,
-  ): AddedJob<ReadResult> {
+  #added(name: string, receipt: JobReceipt): AddedJob<ReadResult> {
     const { id, duplicate } = receipt
-    const waitUntilFinished = (options?: WaitOptions): Promise<ReadResult> =>
-      this.#wait(receipt, backend, options)
+    const waitUntilFinished = async (options?: WaitOptions): Promise<ReadResult> =>
+      await this.#backend.wait(receipt, waitOptionsOf(options))
     return { id, name, duplicate, waitUntilFinished }
-  }
-
-  async #wait(
-    job: Pick<JobReceipt, 'id'>,
-    origin: Backend<ReadData, ReadResult>,
-    options: WaitOptions | undefined,
-  ): Promise<ReadResult> {
-    return await origin.wait(job, waitOptionsOf(options))
   }
 }
 
@@ -828,7 +777,7 @@ export class Queue<
 function closeWithCore(
   { core, name }: QueueContext,
   backend: Pick<Backend<unknown, unknown>, 'close'>,
-  unprepared?: WaitingWrites,
+  unprepared: WaitingWrites | undefined,
 ): void {
   core.scope.signal.addEventListener('abort', () => {
     unprepared?.abandon(closedError(name))

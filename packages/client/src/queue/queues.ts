@@ -14,11 +14,11 @@ import { minFlushMs } from './common/limits.ts'
 import { checkQueueName } from './common/topics.ts'
 import { bindSerdeIfFirst, definedSerde } from './definitions/defined-serdes.ts'
 import { definedOf } from './definitions/definitions.ts'
-import { needsStore, requireLevel } from './errors/errors.ts'
+import { needsKlamm } from './errors/errors.ts'
 import { checkQueueOptions } from './options/options.ts'
 import { retentionWarnings, shortRetentions } from './options/unit-warnings.ts'
 import type { Target } from './outbox/targets.ts'
-import { Queue, type QueueHost, storeFor, switchToStore } from './queue.ts'
+import { Queue, type QueueHost, storeFor } from './queue.ts'
 import {
   type HeldQueues,
   hold,
@@ -90,7 +90,6 @@ export class Queues implements QueueHost {
     this.#open.set(name, named)
     usedBy(queue, held)
     if (held !== undefined && named.size <= maxHeld) hold(held, reference, closed)
-    if (queue.isStore) for (const earlier of named) earlier.deref()?.[switchToStore]()
     closed.addEventListener('abort', () => {
       named.delete(reference)
       if (named.size === 0) this.#open.delete(name)
@@ -214,9 +213,8 @@ export class Queues implements QueueHost {
         core.problem.throughStart(step, options.signal)
       const found = await patiently(() => locate(core, name, options))
       const context = { ...found, openCore: this.#openCore, version }
-      if (version !== undefined) requireLevel(context, 'versions', 'the option version')
+      if (version !== undefined && !found.isKlamm) throw needsKlamm('the option version')
       const opened = await patiently(() => setUp(context, options))
-      if (version !== undefined && !opened.isStore) throw needsStore(context, 'the option version')
       const queue = new Queue<Data, Result>(context, this, opened, options)
       noteOpenQueue(core, found.topics.normal)
       reference = this.#references.to(queue as Queue, core)

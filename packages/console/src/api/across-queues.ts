@@ -28,4 +28,4 @@ export interface FoundJob {
 export type AllSchedulers = AcrossQueues<Scheduler & { readonly kind: QueueKind }>
 
 /** Only the schedulers of a `store` can be paused and run. */
-export type QueueKind = 'store' | 'bullmq' | 'legacy'
+export type QueueKind = 'store' | 'bullmq'

@@ -22,7 +22,9 @@ beforeAll(async () => {
     queue.worker(() => name === 'busy' || Promise.reject(new Error('no'))).on('failed', () => {})
     await (await queue.add(`${name} job`, 1, { jobId })).waitUntilFinished().catch(() => {})
   }
-  await (await client.queue('old', { legacy: true })).upsertJobScheduler('report', yearly)
+  await client.queue('old')
+  const cron = { key: 'scheduler:report', value: '1', headers: { 'klamm.cron': yearly.pattern } }
+  await client.producer().send({ topic: 'old.later', messages: [cron] })
   const schedulers = { digest: { job: 'kept' as const, ...yearly } }
   const mail = defineQueue('mail', { client, concurrency: 50, jobs: { kept: {} }, schedulers })
   await mail.worker({ kept: () => 'ran' })
@@ -78,7 +80,7 @@ test('schedulers are listed across queues, and are paused, run, removed and rest
     .poll(() => list(''), { timeout: 60_000 })
     .toMatchObject([
       { queue: 'mail', id: 'digest', kind: 'store', declared: true },
-      { queue: 'old', id: 'report', kind: 'legacy' },
+      { queue: 'old', id: 'report', kind: 'store' },
     ])
   await change('pause')
   expect(await list('KEPT')).toMatchObject([{ paused: true }])

@@ -179,7 +179,7 @@ describe('groups', () => {
 })
 
 test('a queue shows its jobs in each state, and redrives and cancels them', async () => {
-  await using queue = await kafka.queue('mail', { legacy: true, attempts: 1 })
+  await using queue = await kafka.queue('mail', { attempts: 1 })
   const dead = await queue.add('welcome', { to: 'nobody' })
   const worker = queue.worker(() => Promise.reject(new Error('not an address')))
   await expect(dead.waitUntilFinished()).rejects.toThrow()

@@ -22,7 +22,7 @@ afterAll(async () => {
 })
 
 const patiently = { timeout: 60_000 }
-const open = (name: string, options = {}) => kafka.queue(name, { ...options, legacy: false })
+const open = (name: string, options = {}) => kafka.queue(name, { ...options })
 
 async function post(path: string, json: object): Promise<string> {
   const { status, body } = await browser.post(path, json)

@@ -20,12 +20,12 @@ const maxGenerations = 100
 const lookUps = { most: 50, parallel: 8 }
 
 export async function jobsOfEvent(
-  { core, topic, isStore }: QueueInspector,
+  { core, topic, onKafka }: QueueInspector,
   position: events.EventPosition,
   record: StoredRecord,
 ): Promise<Found<Omit<LinkedJob, 'queue'>>> {
   const at = { topic, partition: 0 }
-  const own = isStore && (await describeJobs(core, at, { op: 'summary' })).subscription
+  const own = !onKafka && (await describeJobs(core, at, { op: 'summary' })).subscription
   if (!own) return { items: [] }
   const { generation = maxGenerations - 1, offsets } = own
   const length = Math.min(generation + 1, maxGenerations)

@@ -111,7 +111,7 @@ test("a user's ACLs apply to lists, records, metrics and faults, and changes are
 })
 
 test("a user's ACLs apply to counting, exporting and changing jobs, and changes are audited", async () => {
-  await using queue = await cluster.client().queue('guarded', { legacy: false })
+  await using queue = await cluster.client().queue('guarded')
   await queue.add('job', 'a secret', { group: 'acme' })
   const allow = (operation: string) =>
     root.post('/acls', { ...acl, operation, resourceName: 'guarded', patternType: 'prefixed' })

@@ -278,7 +278,7 @@ test("the cluster's own registry decodes all three formats, with each user's ACL
 })
 
 test('the overview says so if it cannot tell when the dead jobs of a queue died', async () => {
-  await using queue = await kafka.queue('sealed', { legacy: true })
+  await using queue = await kafka.queue('sealed')
   await using _worker = queue.worker(() => Promise.reject(new UnrecoverableError('no')))
   await queue.add('send', {})
   const acl = { principal: 'User:bob', permission: 'allow', resourceName: '*' } as const

@@ -2,7 +2,7 @@
 
 import { KafkaError } from '@klamm/client'
 import { listQueues, QueueInspector } from '@klamm/client/internal'
-import { queueProblems } from '@klamm/inspect/health/queue-warnings'
+import { queueProblems, unfinishedMigration } from '@klamm/inspect/health/queue-warnings'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { orError } from '@klamm/inspect/state/or-error'
 import { type QueueState, readQueueState } from '@klamm/inspect/state/queue-state'
@@ -41,6 +41,7 @@ export function summaryOf(name: string, state: QueueState): QueueSummary {
   const { suspended, blocked } = summary?.counts ?? {}
   const problems = summary ? queueProblems({ ...summary, oldestWaitingMs: 0 }) : []
   const warnings = problems.filter(text => stuck === undefined || !text.startsWith(stuck.text))
+  if (state.isMigrating) warnings.push(unfinishedMigration(name))
   return {
     name,
     counts: KafkaError.is(counts)
@@ -111,7 +112,7 @@ async function withFailures(
   const found = {
     summary,
     deaths,
-    storeTopic: queue.isStore ? queue.topic : undefined,
+    storeTopic: queue.onKafka ? undefined : queue.topic,
     lastFailure: retrying > 0 ? failure : undefined,
   }
   const isSame = before?.deaths === deaths && !KafkaError.is(before.lastDeath)
@@ -127,8 +128,8 @@ async function withFailures(
 }
 
 async function lastDeathOf(queue: QueueInspector): Promise<Failure | undefined> {
-  if (!queue.isStore) {
-    const last = await queue.legacy.deadLetterAt((await queue.legacy.deadLetterEnd()) - 1)
+  if (queue.onKafka !== undefined) {
+    const last = await queue.onKafka.deadLetterAt((await queue.onKafka.deadLetterEnd()) - 1)
     return last && failureOf(last.failedAt, last.error)
   }
   const query = { op: 'list', state: 'dead', order: 'newest', limit: 1 } as const

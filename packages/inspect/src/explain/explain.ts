@@ -18,14 +18,13 @@ import { diagnose } from './core/diagnose.ts'
 import type { ExplainKind, Explanation } from './core/explanation.ts'
 import { isUnmoved, last } from './core/measures.ts'
 import type {
-  DelayedJob,
   Observations,
   ObservedPartition,
   ObservedQueue,
   ReplicaState,
 } from './core/observations.ts'
 import { counted } from './core/text.ts'
-import { defaultWindowMs, maxDelayedJobs, maxWindowMs, minWindowMs } from './limits.ts'
+import { defaultWindowMs, maxWindowMs, minWindowMs } from './limits.ts'
 import { Observer, truncatedFirstLine } from './observer.ts'
 import { probe } from './probes.ts'
 import { findReaders } from './readers.ts'
@@ -88,11 +87,13 @@ async function observe(
 ): Promise<Observations> {
   const { kind, name, subject, windowMs } = plan
   const { queue: inspector } = subject
-  if (inspector?.isStore) return await observeStoreQueue(observer, { ...plan, queue: inspector })
+  const onKafka = inspector?.onKafka
+  if (inspector !== undefined && onKafka === undefined)
+    return await observeStoreQueue(observer, { ...plan, queue: inspector })
   const [level, all, deadBefore] = await Promise.all([
     klammLevel(observer),
     readReplicas(observer, subject.topics, essential),
-    inspector && observer.check('dead letters', () => inspector.legacy.deadLetterEnd()),
+    onKafka && observer.check('dead letters', () => onKafka.deadLetterEnd()),
   ])
   const led = all.filter(({ leaderId }) => leaderId >= 0)
   if (led.length < all.length) {
@@ -113,7 +114,7 @@ async function observe(
     ),
     readDisks(observer, all, level > 0),
     readQuotas(observer, kind),
-    inspector && observeQueue(observer, inspector, deadBefore),
+    onKafka && observeDeadLetters(observer, onKafka, deadBefore),
     level > 0 ? readBrokerRoles(observer) : undefined,
     level >= 4 && inspector === undefined ? storesAmong(observer.core, subject.topics) : undefined,
   ])
@@ -163,17 +164,16 @@ async function observeStoreQueue(
     offline > 0
       ? { windowMs: 0, store: undefined }
       : await observeStore(observer, queue, plan.windowMs)
-  const [replicas, disks, delayed = [], roles] = await Promise.all([
+  const [replicas, disks, roles] = await Promise.all([
     currentReplicas(observer, { topics: [queue.topic], queue }, undefined, false),
     readDisks(observer, all, true),
-    observer.check('the jobs in the schedule topic', () => readDelayed(queue)),
     readBrokerRoles(observer),
   ])
   return {
     ...{ kind, name, windowMs, store, replicas, ...roles },
     nowMs: observer.core.env.clock.wallMs(),
     group: undefined,
-    queue: { limiter: undefined, isOrdered: false, dead: undefined, newlyDead: 0, delayed },
+    queue: undefined,
     partitions: [],
     fullDisks: disks.full,
     quotas: [],
@@ -195,7 +195,7 @@ async function currentReplicas(
   groupId: string | undefined,
   hasShareState: boolean,
 ): Promise<ReplicaState[]> {
-  const related = queue?.topics('later', 'dead', 'events', 'control') ?? []
+  const related = queue?.topics(queue.onKafka ? 'control' : 'later', 'dead', 'events') ?? []
   const states = await Promise.all([
     readReplicas(observer, topics, essential),
     readReplicas(observer, related, { isEssential: false }),
@@ -204,39 +204,20 @@ async function currentReplicas(
   return await withProblems(observer, states.flat())
 }
 
-async function observeQueue(
+async function observeDeadLetters(
   observer: Observer,
-  queue: QueueInspector,
+  queue: NonNullable<QueueInspector['onKafka']>,
   deadBefore: number | undefined,
 ): Promise<ObservedQueue> {
   const readDead = async () => {
-    const end = await queue.legacy.deadLetterEnd()
+    const end = await queue.deadLetterEnd()
     const newlyDead = Math.max(0, end - (deadBefore ?? end))
-    const found = newlyDead === 0 ? undefined : await queue.legacy.deadLetterAt(end - 1)
+    const found = newlyDead === 0 ? undefined : await queue.deadLetterAt(end - 1)
     const lastDead = found && {
       id: truncatedFirstLine(found.id),
       error: truncatedFirstLine(found.error),
     }
-    return { newlyDead, lastDead, dead: await queue.legacy.countDeadLetters() }
+    return { newlyDead, lastDead, dead: await queue.countDeadLetters() }
   }
-  const [settings, dead, delayed = []] = await Promise.all([
-    observer.check('the rate limit', () => queue.settings()),
-    observer.check('dead letters', readDead),
-    observer.check('delayed jobs', () => readDelayed(queue)),
-  ])
-  return {
-    limiter: settings?.limiter || undefined,
-    isOrdered: settings?.ordered ?? false,
-    ...(dead ?? { newlyDead: 0, dead: undefined }),
-    delayed,
-  }
-}
-
-async function readDelayed(queue: QueueInspector): Promise<DelayedJob[]> {
-  return (await queue.legacy.delayed(maxDelayedJobs)).map(({ id, attemptsMade, runAt, error }) => ({
-    id: truncatedFirstLine(id),
-    attemptsMade,
-    runAt,
-    error: error && truncatedFirstLine(error),
-  }))
+  return (await observer.check('dead letters', readDead)) ?? { newlyDead: 0, dead: undefined }
 }

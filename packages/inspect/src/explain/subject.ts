@@ -51,7 +51,7 @@ async function findTopic({ admin }: Observer, topic: string): Promise<Subject> {
 
 async function findQueue({ core }: Observer, name: string): Promise<Subject> {
   const queue = await QueueInspector.open(core, name)
-  const topics = queue.topics('high', 'normal', 'low')
+  const topics = [queue.topic]
   return { topics, queue, group: { groupId: queue.topic, groupType: 'share' } }
 }
 

@@ -74,3 +74,8 @@ function replacedProblems(replaced: Replaced | undefined): string[] {
     `a process without a worker has changed or removed what a worker declared: ${names.join(', ')}. Unless that was intended, restart a worker. With defaults: '0.7', only workers make such changes.`,
   ]
 }
+
+export function unfinishedMigration(queue: string): string {
+  const problem = 'its migration is unfinished, so earlier dead letters and results may be missing'
+  return `${problem}; run klamm queue upgrade ${queue}`
+}

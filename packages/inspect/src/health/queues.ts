@@ -1,10 +1,15 @@
 // Reads the health warnings about one queue, and about its subscription, through the client.
 
-import { type ClientCore, describeSubscription, QueueInspector } from '@klamm/client/internal'
+import {
+  type ClientCore,
+  describeSubscription,
+  needsMigration,
+  QueueInspector,
+} from '@klamm/client/internal'
 import { messagesOf } from '@klamm/protocol/health-codes'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { orError } from '../state/or-error.ts'
-import { queueWarnings } from './queue-warnings.ts'
+import { queueWarnings, unfinishedMigration } from './queue-warnings.ts'
 import { subscriptionProblems } from './subscriptions.ts'
 
 /** Appends to `warnings`, so that a caller which stops waiting has those found until then. */
@@ -13,8 +18,12 @@ export async function readQueueWarnings(
   name: string,
   warnings: string[],
 ): Promise<void> {
-  const queue = await QueueInspector.open(core, name)
-  if (!queue.isStore) return
+  const queue = await QueueInspector.open(core, name).catch((error: unknown) => {
+    if (!needsMigration(error)) throw error
+    warnings.push(error.message)
+  })
+  if (queue === undefined || queue.onKafka !== undefined) return
+  if (await queue.isMigrating()) warnings.push(`queue ${name}: ${unfinishedMigration(name)}`)
   const summary = await queue.summary()
   const nowMs = core.env.clock.wallMs()
   const oldestWaitingMs = nowMs - (summary.oldestWaitingAt ?? nowMs)

@@ -2,30 +2,17 @@
 
 import type { QueueInspector } from '@klamm/client/internal'
 import type { JobQuery, StoreSummary } from '@klamm/protocol/jobs'
-import { failuresOf } from './core/failures.ts'
 import { describeAllJobs, readSummaries } from './stores.ts'
 import type { LastFailure } from './types.ts'
-
-/** How many of the delayed jobs are searched for a retry. */
-const maxDelayedJobs = 20
 
 /** How many dead and delayed jobs of each partition are searched for failed attempts. */
 const maxFailedJobs = 20
 
 /** Undefined if no job is known to have failed, or if jobs succeed again and none is delayed. */
-export async function readLastFailure(
-  queue: QueueInspector,
-  counts: { readonly delayed: number },
-): Promise<LastFailure | undefined> {
-  if (queue.isStore) return lastFailureOfStore(queue, await readSummaries(queue.core, queue.topic))
-  const { last, inARow } = failuresOf(await queue.legacy.outcomes())
-  if (inARow === 0 && counts.delayed === 0) return undefined
-  if (last !== undefined) return { error: last.error, time: last.timeMs, inARow }
-  // A leader forgets the outcomes when it restarts or is idle, but retries keep their error.
-  const retry = (await queue.legacy.delayed(maxDelayedJobs)).findLast(
-    ({ error }) => error !== undefined,
-  )
-  return retry && { error: retry.error ?? null, time: null, inARow }
+export async function readLastFailure(queue: QueueInspector): Promise<LastFailure | undefined> {
+  // Apache Kafka keeps no errors.
+  if (queue.onKafka !== undefined) return undefined
+  return await lastFailureOfStore(queue, await readSummaries(queue.core, queue.topic))
 }
 
 /** A store has no count of the failures in a row, so it is put together from its latest jobs. */

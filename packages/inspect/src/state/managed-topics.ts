@@ -5,7 +5,6 @@
 import { type AdminCallOptions, KafkaError } from '@klamm/client'
 import {
   type ClientCore,
-  controlState,
   exists,
   queueNameOf,
   readableConfigs,
@@ -143,12 +142,10 @@ export async function findManagedTopic(
   const { queue, role } = placeOf(topic)
   if (!/^([a-zA-Z0-9][\w.-]{0,199}|_[a-zA-Z0-9-]{1,236})$/.test(queue)) return undefined
   const address = { core, name: queue, topics: topicsOf(queue) }
-  const others = await topicStates(address, options)
-  const { normal, events } = others
+  const states = await topicStates(address, options)
+  const { normal, events, control } = states
   if (normal === 'missing') return undefined
-  const control = await controlState(address, options)
   if (events === 'missing' && control === 'missing') return undefined
-  const states = { ...others, control }
   const isQueue = exists(events) || exists(control)
   const managed = { topic, queue: queueNameOf(queue), role, isMissing: states[role] === 'missing' }
   const config = ownerConfigs[role]

@@ -1,4 +1,4 @@
-// Reads the counts and the workers of a queue of either kind.
+// Reads the counts and the workers of a queue.
 
 import { type AdminCallOptions, type JobCounts, KafkaError, type QueueSummary } from '@klamm/client'
 import { Admin, type QueueInspector } from '@klamm/client/internal'
@@ -18,19 +18,21 @@ export interface QueueState {
   readonly summary?: QueueSummary | undefined
   readonly stuck?: StuckQueue | undefined
   readonly overdue?: OverdueJobs | undefined
+  /** See `QueueInspector.isMigrating`. */
+  readonly isMigrating?: boolean | undefined
 }
 
 export async function readQueueState(
   queue: QueueInspector,
   options?: AdminCallOptions,
 ): Promise<QueueState> {
-  if (!queue.isStore) {
+  if (queue.onKafka !== undefined) {
     const [counts, workers] = await Promise.all([
-      orError(queue.legacy.counts()),
+      orError(queue.onKafka.counts()),
       orError(countWorkers(new Admin(queue.core), queue.topic, options)),
     ])
     const jobs = KafkaError.is(counts) ? 0 : counts.waiting
-    // Without a job store, the brokers do not know for how long a job has run.
+    // Apache Kafka does not know for how long a job has run.
     if (workers !== 0 || jobs === 0) return { counts, workers }
     return { counts, workers, stuck: describeStuck({ reason: 'no_workers', jobs }) }
   }
@@ -45,5 +47,6 @@ export async function readQueueState(
     summary,
     stuck,
     overdue: describeOverdue(summary),
+    isMigrating: (await orError(queue.isMigrating())) === true || undefined,
   }
 }

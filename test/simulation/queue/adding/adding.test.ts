@@ -2,11 +2,11 @@
 
 import { type Job, json } from '@klamm/client'
 import { expect, test } from 'vitest'
-import { eventsOf, expectCounts, inWorld, onStore } from '../world.ts'
+import { eventsOf, expectCounts, onStore } from '../world.ts'
 
 test(
   'a delayed job runs at its time, and other jobs overtake it',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number | undefined>('mail')
     const ranAt = new Map<string, number>()
     await queue.worker(job => void ranAt.set(job.name, world.clock.wallMs())).waitUntilReady()
@@ -32,7 +32,7 @@ test(
 
 test(
   'a scheduler adds one job per tick, however often it is declared',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<string>('mail')
     const jobs: Job<string>[] = []
     await queue.worker(job => void jobs.push(job)).waitUntilReady()
@@ -60,7 +60,7 @@ test(
 
 test(
   'a job id is deduplicated for dedupFor ms, and dedupFor: 0 replaces a delayed job',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number, number>('mail')
     const seen: number[] = []
     queue.worker(({ data }) => seen.push(data) && data)
@@ -87,7 +87,7 @@ test(
 
 test(
   'jobs with a higher priority are listed and run first',
-  inWorld(async (kafka, world, isStore) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail', { priorities: true })
     const priorities = ['low', 'normal', 'high', 'low', 'high'] as const
     const startMs = world.clock.wallMs()
@@ -95,7 +95,7 @@ test(
       priorities.map((priority, data) => ({ name: 'a', data, opts: { priority } })),
     )
     // A job store takes the time when the request arrives.
-    const lastMs = isStore ? world.clock.wallMs() : startMs
+    const lastMs = world.clock.wallMs()
     const oldestWaitingAt = expect.toSatisfy((ms: number) => ms >= startMs && ms <= lastMs)
     await expectCounts(world, queue, { waiting: 5, oldestWaitingAt })
     expect((await queue.getWaiting({ limit: 4 })).map(job => job.data)).toEqual([2, 4, 1, 0])
@@ -108,7 +108,7 @@ test(
 
 test(
   'a running worker receives jobs with a priority after priorities are turned on',
-  inWorld(async kafka => {
+  onStore(async kafka => {
     await (await kafka.queue('mail')).worker(job => job.priority).waitUntilReady()
     const queue = await kafka.queue('mail', { priorities: true })
     expect(await (await queue.add('a', 1, { priority: 'low' })).waitUntilFinished()).toBe('low')
@@ -117,7 +117,7 @@ test(
 
 test(
   'jobs of one key run one at a time and in order, through retries, with or without a job id',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const backoff = { type: 'fixed', delay: 200 } as const
     const queue = await kafka.queue<number>('mail', { ordered: true, partitions: 2, backoff })
     const done = new Map<string | undefined, number[]>()
@@ -145,7 +145,7 @@ test(
 
 test(
   "jobs added in a transaction run only if it commits, whatever the producer's serializers",
-  inWorld(async (kafka, world, isStore) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<string>('mail')
     const seen: string[] = []
     await queue.worker(job => void seen.push(job.data)).waitUntilReady()
@@ -176,8 +176,7 @@ test(
     const deduplicated = producer.transaction(transaction =>
       queue.add('a', 'x', { transaction, jobId: 'x' }),
     )
-    if (isStore) await (await deduplicated).waitUntilFinished()
-    else await expect(deduplicated).rejects.toThrow('omit jobId or set dedupFor: 0')
+    await (await deduplicated).waitUntilFinished()
   }),
 )
 

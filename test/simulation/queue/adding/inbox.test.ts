@@ -2,12 +2,11 @@
 
 import type { Kafka, Queue } from '@klamm/client'
 import type { Simulation } from 'klamm/simulation'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { InboxFeed } from '../../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { Inbox } from '../../../../packages/broker/src/schedule/inbox.ts'
-import { apiVersionsBody } from '../../../../packages/client/src/network/channel.ts'
 import { ClusterLevel } from '../../../../packages/client/src/queue/common/cluster-level.ts'
-import { storeFor, switchToStore } from '../../../../packages/client/src/queue/queue.ts'
+import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
 import { raiseLevel, startingAtLevel } from '../../jobs/first-level.ts'
 import { expectCounts, listAll, onStore } from '../world.ts'
 
@@ -194,27 +193,6 @@ test('an upgrade moves the stored jobs once, and leaves cron schedules running',
     expect(await runsWithin(world, fresh, 59_000)).toEqual([2, 5, 7, 8, 9])
   })()
 })
-
-test(
-  'a client of 0.2.0 still lists, counts and cancels its delayed jobs',
-  onStore(async (_kafka, world) => {
-    const { clientSoftwareVersion } = apiVersionsBody
-    onTestFinished(() => void Object.assign(apiVersionsBody, { clientSoftwareVersion }))
-    apiVersionsBody.clientSoftwareVersion = '0.1.0'
-    const old = await world.client().queue<number>('q', { legacy: true, priorities: true })
-    old[switchToStore] = () => {}
-    const options = { jobId: 'a', delay: hourMs, priority: 'high' } as const
-    await old.add('job', 1, options)
-    const listed = await old.getDelayed()
-    const queue = await world.client().queue<number>('q')
-    await queue.upgrade()
-    expect(await old.getDelayed()).toEqual(listed)
-    expect(await old.getJobCounts()).toMatchObject({ delayed: 1 })
-    expect(await old.add('job', 2, options)).toMatchObject({ duplicate: true })
-    expect(await old.cancel('a')).toBe('removed')
-    expect(await listAll(queue)).toMatchObject([{ state: 'cancelled', data: 1 }])
-  }),
-)
 
 async function produceFirst(kafka: Kafka, topic: string, ...values: string[]): Promise<void> {
   await kafka.admin().createTopics({ topics: [{ topic, numPartitions: 2 }] })

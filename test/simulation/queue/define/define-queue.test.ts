@@ -16,7 +16,7 @@ const echo = ({ data }: { data: { at: Date; n: number } }): [Date, number] => [d
 
 test(
   'data and results arrive with their Dates, and each transform is applied once',
-  inWorld(async client => {
+  onStore(async client => {
     const mail = defineQueue('mail', { client, jobs })
     await mail.worker({ echo })
     const job = await mail.add('echo', { at, n: 1 }, { delay: '1s' })

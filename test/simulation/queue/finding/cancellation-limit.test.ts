@@ -4,14 +4,14 @@ import { expect, test } from 'vitest'
 import {
   rememberedBytes,
   rememberedJobs,
-} from '../../../../packages/client/src/queue/legacy/limits.ts'
-import { eventsOf, onLegacy } from '../world.ts'
+} from '../../../../packages/client/src/queue/apache-kafka/limits.ts'
+import { eventsOf, onKafka } from '../world.ts'
 
 const topic = 'mail.job-control'
 
 test(
   'a cancelled job does not run even if its worker has evicted the cancellation',
-  onLegacy(async (kafka, world) => {
+  onKafka(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     const worker = queue.worker(() => {})
     const events = eventsOf(worker)
@@ -36,7 +36,7 @@ test(
 
 test(
   'the cancellation limit includes concurrent cancellations and those of other processes',
-  onLegacy(async (kafka, world) => {
+  onKafka(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     await queue.add('waiting', 0)
     await world.clock.sleep(1_000)

@@ -60,7 +60,7 @@ test(
 
 test(
   'a result that cannot be stored does not make its job run again',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     const events = eventsOf(queue.worker(() => 1n))
     const job = await queue.add('a', 1, { jobId: 'j' })
@@ -74,7 +74,7 @@ test(
 
 test(
   'delayed, waiting, running and retrying jobs are cancelled from another process',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail', {
       backoff: { type: 'fixed', delay: 90_000, jitter: 0 },
     })
@@ -116,7 +116,7 @@ test(
 
 test(
   'a cancellation does not apply to a later job with the same id',
-  inWorld(async kafka => {
+  onStore(async kafka => {
     const queue = await kafka.queue<number, number>('mail')
     await queue.add('a', 1, { jobId: 'delayed', delay: 60_000 })
     expect(await queue.cancel('delayed')).toBe('removed')
@@ -131,7 +131,7 @@ test(
 
 test(
   'a record that cannot be decoded becomes a dead letter and blocks nothing',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail', { data: json(z.object({ to: z.string() })) })
     const values = ['{', '{"to":1}', null, '{"to":"a"}']
     await kafka.producer().send({ topic: 'mail', messages: values.map(value => ({ value })) })
@@ -155,7 +155,7 @@ test(
 
 test(
   'dead letters are redriven by id or all, once each, with their priority and fresh attempts',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number, string>('mail', { priorities: true })
     let isBroken = true
     const runs: string[] = []
@@ -195,7 +195,7 @@ test(
 
 test(
   'no dead letter remains after many concurrent calls redrive or remove them',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail', { attempts: 1 })
     const jobs = await queue.addBulk(Array.from({ length: 40 }, (_, data) => ({ name: 'a', data })))
     const worker = queue.worker(() => Promise.reject(new Error('broken')), { concurrency: 40 })
@@ -212,7 +212,7 @@ test(
 
 test(
   'a redriven job ignores a cancellation from before the redrive, but not a later one',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number, string>('mail', { attempts: 1 })
     const generated = await queue.add('a', 1)
     const named = await queue.add('a', 1, { jobId: 'named' })
@@ -234,7 +234,7 @@ test(
 
 test(
   'a jobId is not mistaken for a generated id, whose timestamp locates the job’s events',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number, number>('mail')
     queue.worker(job => job.data)
     const jobId = 'withdrawn-1234567890-1'

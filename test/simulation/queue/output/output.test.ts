@@ -3,7 +3,7 @@
 import { getEventListeners } from 'node:events'
 import { json, type OutputEntry, type Queue, UnrecoverableError } from '@klamm/client'
 import { expect, expectTypeOf, test } from 'vitest'
-import { aborted, eventsOf, onLegacy, onStore } from '../world.ts'
+import { aborted, eventsOf, onKafka, onStore } from '../world.ts'
 
 const quick = { backoff: false } as const
 
@@ -321,8 +321,8 @@ test(
 )
 
 test(
-  'a queue that is not a job store has no output',
-  onLegacy(async kafka => {
+  'a queue on Apache Kafka has no output',
+  onKafka(async kafka => {
     const queue = await kafka.queue('q')
     const code = 'ERR_UNSUPPORTED_VERSION'
     queue.worker(job => job.write('a').catch(error => error.code))

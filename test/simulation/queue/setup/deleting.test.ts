@@ -8,8 +8,8 @@ import { inWorld, kinds } from '../world.ts'
 test.each(kinds)(
   '%s that is created before a deletion has returned keeps its settings and jobs',
   (_name, on) =>
-    on(async (kafka, world) => {
-      const old = await kafka.queue('mail', { attempts: 2, ordered: true })
+    on(async (kafka, world, isStore) => {
+      const old = await kafka.queue('mail', { attempts: 2, ordered: isStore })
       const created = Promise.withResolvers<void>()
       const { request } = Brokers.prototype
       const spy = vi.spyOn(Brokers.prototype, 'request')

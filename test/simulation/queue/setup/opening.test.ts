@@ -5,7 +5,7 @@ import { expectCounts, inWorld, onStore } from '../world.ts'
 
 test(
   'concurrent calls that create a queue all succeed, and an omitted option resets nothing',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const settings = {
       attempts: 7,
       backoff: { type: 'fixed', delay: 300, jitter: 0 },
@@ -43,7 +43,7 @@ test(
 
 test(
   'a queue is listed until it is deleted, and starts empty when it is created again',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     await expect(kafka.queue('mail', { create: false })).rejects.toMatchObject({
       code: 'UNKNOWN_TOPIC_OR_PARTITION',
       message: 'queue mail does not exist',
@@ -79,7 +79,7 @@ test(
 
 test(
   'rejects a queue name that a topic or consumer group uses, and creates nothing',
-  inWorld(async kafka => {
+  onStore(async kafka => {
     const admin = kafka.admin()
     await admin.createTopics({ topics: [{ topic: 'orders' }, { topic: 'alerts.high' }] })
     await admin.setOffsets({
@@ -101,7 +101,7 @@ test(
 
 test(
   'an invalid or misplaced option gets an error that says what to do',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     const any = (value: unknown) => value as never
     const add = (options: unknown) => () => queue.add('a', 1, any(options))
@@ -187,27 +187,29 @@ test(
 )
 
 test(
-  'a job store checks its own options, and another queue names the upgrade for them',
+  'a job store checks its own options, and Apache Kafka refuses them',
   inWorld(async (kafka, world, isStore) => {
     const queue = await kafka.queue('mail')
     const any = (value: unknown) => value as never
     const add = (options: unknown) => () => queue.add('a', 1, any(options))
     const open = (options: unknown) => () => kafka.queue('mail', any(options))
     type Case = [() => unknown, string]
-    const ofLegacy: Case[] = [
-      [add({ priority: 'high' }), "requires kafka.queue('mail', { priorities: true })"],
-      ...[
-        open({ concurrency: 2 }),
-        open({ history: { count: 1 } }),
-        ...[{ attempts: 3 }, { priority: 1 }, { group: 'g' }, { timeout: 1 }].map(add),
-        add({ jobId: 'j', dedupFor: 'finished' }),
-        () => queue.upsertJobScheduler('s', { every: 10 }),
-        () => queue.getJob('j'),
-        () => queue.pause(),
-        () => queue.batchWorker(() => {}, { size: 2 }),
-        () => kafka.addFlow([{ ref: 'a', queue: 'mail' }]),
-      ].map(call => [call, 'run klamm queue upgrade mail'] as Case),
-    ]
+    const ofKafka: Case[] = [
+      add({ priority: 'high' }),
+      add({ db: { query: () => {} } }),
+      ...[{ delay: 1 }, { jobId: 'j' }, { key: 'k' }].map(add),
+      () => queue.deadLetters.redrive({ all: true }),
+      () => queue.upgrade(),
+      open({ concurrency: 2 }),
+      open({ history: { count: 1 } }),
+      ...[{ attempts: 3 }, { priority: 1 }, { group: 'g' }, { timeout: 1 }].map(add),
+      add({ jobId: 'j', dedupFor: 'finished' }),
+      () => queue.upsertJobScheduler('s', { every: 10 }),
+      () => queue.getJob('j'),
+      () => queue.pause(),
+      () => queue.batchWorker(() => {}, { size: 2 }),
+      () => kafka.addFlow([{ ref: 'a', queue: 'mail' }]),
+    ].map(call => [call, 'needs a Klamm cluster'])
     const ofStore: Case[] = [
       [open({ concurrency: 0 }), 'concurrency must be an integer from 1'],
       [open({ groups: { limiter: { max: 1 } } }), 'groups.limiter.duration must be an integer'],
@@ -225,7 +227,7 @@ test(
       [() => queue.setGroup('g', { concurrency: 0 }), 'concurrency must be an integer from 1'],
       [() => queue.batchWorker(() => {}, any({})), 'size must be an integer from 1 to 10000'],
     ]
-    for (const [call, message] of isStore ? ofStore : ofLegacy)
+    for (const [call, message] of isStore ? ofStore : ofKafka)
       await expect((async () => call())()).rejects.toThrow(message)
     await expectCounts(world, queue, {})
   }),

@@ -2,7 +2,7 @@
 
 import type { Kafka } from '@klamm/client'
 import { expect, test } from 'vitest'
-import { onLegacy, onStore } from '../world.ts'
+import { onKafka, onStore } from '../world.ts'
 
 async function reportedRetention(kafka: Kafka): Promise<unknown> {
   const resources = [{ type: 'topic', name: 'mail' }] as const
@@ -47,10 +47,11 @@ test(
 )
 
 test(
-  'a queue without a job store rejects a retention, which would delete its jobs',
-  onLegacy(async kafka => {
+  'a queue on Apache Kafka rejects a retention, which would delete its jobs',
+  onKafka(async kafka => {
     await kafka.queue('mail')
+    const before = await reportedRetention(kafka)
     await expect(kafka.queue('mail', { retention: 5_000 })).rejects.toThrow('option retention')
-    expect(await reportedRetention(kafka)).toBe('-1')
+    expect(await reportedRetention(kafka)).toBe(before)
   }),
 )

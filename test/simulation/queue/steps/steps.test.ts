@@ -4,7 +4,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { UnrecoverableError } from '@klamm/client'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ProcessEvent, SendEvent } from '../../../../packages/client/src/diagnostics.ts'
-import { aborted, eventsOf, expectCounts, onLegacy, onStore } from '../world.ts'
+import { aborted, eventsOf, expectCounts, onKafka, onStore } from '../world.ts'
 
 test(
   'a finished step is not repeated, and returns its result as stored from the first time',
@@ -168,13 +168,16 @@ test(
 )
 
 test(
-  'steps and logs name the upgrade on a queue that is not a job store',
-  onLegacy(async kafka => {
-    const queue = await kafka.queue('orders', { attempts: 1 })
-    queue.worker((job, { step }) => (job.name === 'log' ? job.log('a') : step.run('a', () => 1)))
+  'steps and logs are refused on Apache Kafka',
+  onKafka(async kafka => {
+    const queue = await kafka.queue('orders', { attempts: 2 })
+    queue.worker(
+      async (job, { step }) =>
+        await (job.name === 'log' ? job.log('a') : step.run('a', () => 1)).catch(String),
+    )
     for (const name of ['log', 'step']) {
       const job = await queue.add(name, 1)
-      await expect(job.waitUntilFinished()).rejects.toThrow('klamm queue upgrade orders')
+      expect(await job.waitUntilFinished()).toContain('needs a Klamm cluster')
     }
   }),
 )

@@ -6,7 +6,7 @@ import { Connection } from '../../../../packages/broker/src/network/connection.t
 import { diagnostics } from '../../../../packages/client/src/diagnostics.ts'
 import { Connection as ClientConnection } from '../../../../packages/client/src/network/connection.ts'
 import { getter, method } from '../../mutations/patching.ts'
-import { kinds, onLegacy, onStore } from '../world.ts'
+import { kinds, onKafka, onStore } from '../world.ts'
 
 function countConnections(): () => number {
   let count = 0
@@ -32,7 +32,7 @@ test.each([
     onTestFinished(getter(ClientConnection.prototype, 'isUnordered', () => () => false))
   }
   const connections = countConnections()
-  return onLegacy(async (_, world) => {
+  return onKafka(async (_, world) => {
     const kafka = world.client({ clientId: 'counted' })
     const names = Array.from({ length: 10 }, (_, i) => `q${i}`)
     const queues = await Promise.all(names.map(name => kafka.queue<number, number>(name)))

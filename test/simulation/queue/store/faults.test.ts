@@ -4,7 +4,7 @@ import { seeds } from '@klamm/base/testing'
 import { KafkaError } from '@klamm/client'
 import { type Simulation, simulate } from 'klamm/simulation'
 import { expect, test } from 'vitest'
-import { config, createsStores, expectCounts } from '../world.ts'
+import { config, expectCounts } from '../world.ts'
 
 /** Repeats a call that failed because the cluster was unavailable. */
 async function persistently<T>(world: Simulation, call: () => Promise<T>): Promise<T> {
@@ -19,15 +19,10 @@ async function persistently<T>(world: Simulation, call: () => Promise<T>): Promi
   }
 }
 
-const cases = ['job store', 'legacy queue'].flatMap(kind =>
-  seeds(2).map(seed => [kind, seed] as const),
-)
-
-test.each(cases)(
-  'under faults, waits on a %s settle, and repeated redrives add a dead letter once (seed %i)',
-  (kind, seed) =>
+test.each(seeds(2))(
+  'under faults, waits settle, and repeated redrives add a dead letter once (seed %i)',
+  seed =>
     simulate({ seed, config, limit: '1h' }, async world => {
-      createsStores(world, kind === 'job store')
       const open = (attempts?: number) =>
         persistently(world, () =>
           world.client().queue<number, number>('mail', { attempts, backoff: false }),

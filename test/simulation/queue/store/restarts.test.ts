@@ -20,7 +20,6 @@ interface Rig {
 }
 
 const brokerIds = [1, 2, 3]
-const store = { legacy: false }
 
 function withBrokers(body: (rig: Rig) => Promise<void>): () => Promise<void> {
   return async () => {
@@ -52,7 +51,7 @@ function withBrokers(body: (rig: Rig) => Promise<void>): () => Promise<void> {
 test(
   'S3: each job runs once through a rolling restart',
   withBrokers(async ({ kafka, clock, until, rollingRestart }) => {
-    const queue = await kafka.queue<number, string>('mail', { ...store, partitions: 2 })
+    const queue = await kafka.queue<number, string>('mail', { partitions: 2 })
     const started: number[] = []
     let isRestarted = false
     const worker = queue.worker(
@@ -85,7 +84,7 @@ test(
   'S7: a rate limit survives a rolling restart',
   withBrokers(async ({ kafka, clock, until, rollingRestart }) => {
     const limiter = { max: 5, duration: 86_400_000 }
-    const queue = await kafka.queue<number>('mail', { ...store, limiter })
+    const queue = await kafka.queue<number>('mail', { limiter })
     await queue.addBulk(jobs(20))
     const events = eventsOf(queue.worker(() => {}, { concurrency: 10 }))
     await until(() => events.length === 5)
@@ -100,7 +99,7 @@ test(
   'idle workers move to new leaders within seconds when a broker hangs',
   withBrokers(async ({ kafka, clock, world, start }) => {
     const names = Array.from({ length: 9 }, (_, i) => `q${i}`)
-    for (const name of names) (await kafka.queue(name, store)).worker(() => 'done')
+    for (const name of names) (await kafka.queue(name)).worker(() => 'done')
     const other = start('api')
     const queues = await Promise.all(names.map(name => other.queue(name)))
     await clock.sleep(2_000)
@@ -114,7 +113,7 @@ test(
 test(
   'a worker that is cut off aborts its job, which another worker then runs',
   withBrokers(async ({ kafka, world, start, until }) => {
-    const queue = await kafka.queue('mail', store)
+    const queue = await kafka.queue('mail')
     let reason: unknown = 'not started'
     const cutOff = (await start('worker').queue('mail')).worker(async (_, { signal }) => {
       reason = 'running'
@@ -134,7 +133,7 @@ test(
 test(
   'a finished step is not repeated after its worker has crashed',
   withBrokers(async ({ kafka, world, start, until }) => {
-    const queue = await kafka.queue('orders', store)
+    const queue = await kafka.queue('orders')
     const calls: string[] = []
     const work = async (machine: string): Promise<void> => {
       ;(await start(machine).queue('orders')).worker(async (_, { step }) => {

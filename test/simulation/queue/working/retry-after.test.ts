@@ -3,7 +3,7 @@
 import { RetryAfterError, UnrecoverableError } from '@klamm/client'
 import { expect, test, vi } from 'vitest'
 import { SimLogger } from '../../../../packages/sim/src/logger.ts'
-import { onLegacy, onStore } from '../world.ts'
+import { eventsOf, onKafka, onStore } from '../world.ts'
 
 test(
   'a handler, a step and a batch choose the time of their retry',
@@ -59,14 +59,17 @@ test(
 )
 
 test(
-  'without a job store, both report that they need one',
-  onLegacy(async kafka => {
+  'on Apache Kafka, both report that they need Klamm',
+  onKafka(async (kafka, world) => {
     using warn = vi.spyOn(SimLogger.prototype, 'warn')
     const queue = await kafka.queue('q', { attempts: 2 })
-    queue.worker(job =>
+    const worker = queue.worker(job =>
       job.attemptsMade > 0 ? job.isLastAttempt : Promise.reject(new RetryAfterError('1h')),
     )
-    await expect((await queue.add('a', 1)).waitUntilFinished()).rejects.toThrow('needs a job store')
+    const events = eventsOf(worker)
+    await expect((await queue.add('a', 1)).waitUntilFinished()).rejects.toThrow('failed')
+    await world.until(() => events.length === 2)
+    expect(events[1]).toContain('needs a Klamm cluster')
     expect(warn.mock.calls.map(([text]) => text).join()).toContain('its ordinary back-off')
   }),
 )

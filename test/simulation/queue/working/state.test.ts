@@ -4,12 +4,11 @@ import { bytes, type JobContext, json, type Kafka, type Queue } from '@klamm/cli
 import { KafkaError } from '@klamm/protocol'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { StoreLeader } from '../../../../packages/broker/src/jobs/serving/store-leader.ts'
-import { supportedFeatures } from '../../../../packages/broker/src/metadata/records/features.ts'
 import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
 import { Leaders } from '../../../../packages/client/src/queue/store/leaders.ts'
 import { Attempt } from '../../../../packages/client/src/queue/working/attempt.ts'
 import { explain } from '../../../../packages/inspect/src/explain/explain.ts'
-import { eventsOf, expectCounts, jobs, listAll, onLegacy, onStore } from '../world.ts'
+import { eventsOf, expectCounts, jobs, listAll, onKafka, onStore } from '../world.ts'
 
 const options = { backoff: false, data: json<number>(), state: json<number>() } as const
 
@@ -464,20 +463,11 @@ async function expectRefusals(kafka: Kafka, problem: string): Promise<void> {
   await expect(queue.getStates()).rejects.toMatchObject(refusal)
   const other = await kafka.queue('sums', { create: false, state: json() })
   expect(() => other.worker(() => {})).toThrow(problem)
-  queue.worker((_, { enqueue }) => enqueue(queue, 'a', 1))
-  const failed = (await queue.add('a', 1)).waitUntilFinished()
-  await expect(failed).rejects.toThrow(problem)
+  queue.worker((_, { enqueue }) => Promise.try(() => enqueue(queue, 'a', 1)).catch(String))
+  expect(await (await queue.add('a', 1)).waitUntilFinished()).toContain(problem)
 }
 
 test(
-  'a queue that is not a job store refuses state and enqueue',
-  onLegacy(kafka => expectRefusals(kafka, 'needs a job store')),
+  'a queue on Apache Kafka refuses state and enqueue',
+  onKafka(kafka => expectRefusals(kafka, 'needs a Klamm cluster')),
 )
-
-test('a cluster below klamm.version 5 refuses state and enqueue', async () => {
-  const feature = supportedFeatures[0] as { maxLevel: number }
-  const { maxLevel } = feature
-  feature.maxLevel = 4
-  onTestFinished(() => void Object.assign(feature, { maxLevel }))
-  await onStore(kafka => expectRefusals(kafka, 'needs klamm.version 5'))()
-})

@@ -2,7 +2,7 @@ import { json, type Queue } from '@klamm/client'
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { Rows } from '../../../../packages/broker/src/jobs/table/core/rows.ts'
-import { eventsOf, expectCounts, jobs, onLegacy, onStore } from '../world.ts'
+import { eventsOf, expectCounts, jobs, onKafka, onStore } from '../world.ts'
 
 const [before, after] = [z.object({ name: z.string() }), z.object({ first: z.string() })]
 
@@ -193,15 +193,15 @@ test(
 )
 
 test(
-  'a queue that is no job store refuses versions, debouncing and a retry from a step',
-  onLegacy(async kafka => {
+  'a queue on Apache Kafka refuses versions, debouncing and a retry from a step',
+  onKafka(async kafka => {
     const queue = await kafka.queue('q')
     for (const call of [
       () => kafka.queue('q', { version: 1 }),
       () => queue.add('a', 1, { jobId: 'a', debounce: { wait: 1 } }),
       () => queue.retry('a', { from: 'a' }),
     ]) {
-      await expect(call()).rejects.toThrow(/needs a job store.*klamm queue upgrade q/)
+      await expect(call()).rejects.toThrow('needs a Klamm cluster')
     }
   }),
 )

@@ -1,11 +1,12 @@
 // Workers: concurrency, retries, the rate limit, timeouts, locks and the graceful close.
 
 import { expect, test } from 'vitest'
-import { aborted, eventsOf, expectCounts, inWorld, jobs, onLegacy, onStore } from '../world.ts'
+import { createShareQueue, ShareQueue } from '../../share/share-queue.ts'
+import { aborted, eventsOf, expectCounts, inWorld, jobs, onKafka, onStore } from '../world.ts'
 
 test(
   'a worker follows changes of its concurrency, and starts no jobs while paused',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail')
     await queue.addBulk(jobs(20))
     const running: (() => void)[] = []
@@ -35,7 +36,7 @@ test(
 
 test(
   'attempts are spaced by the back-off, up to its cap, and the last error is kept',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const backoff = { type: 'exponential', delay: 20_000, maxDelay: 70_000, jitter: 0 } as const
     const queue = await kafka.queue('mail', { attempts: 5, backoff })
     const attempts: [number, number][] = []
@@ -73,7 +74,7 @@ test(
 
 test(
   'jitter spreads the retries of jobs that failed together',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail', {
       backoff: { type: 'fixed', delay: 10_000, jitter: 0.5 },
     })
@@ -93,7 +94,7 @@ test(
 
 test(
   'the rate limit holds across workers',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail', { limiter: { max: 5, duration: 1_000 } })
     const times: number[] = []
     await queue.addBulk(jobs(20))
@@ -107,7 +108,7 @@ test(
 
 test(
   'a timeout fails the attempt and frees the slot, even if the handler returns or hangs',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail', { attempts: 1 })
     const reasons: unknown[] = []
     const worker = queue.worker(
@@ -148,7 +149,7 @@ test(
 
 test(
   'a lost lock aborts the signal, and the job runs again',
-  onLegacy(async (kafka, world) => {
+  onKafka(async (kafka, world) => {
     const queue = await kafka.queue('mail', { replicationFactor: 1 })
     let runs = 0
     let reason: unknown
@@ -174,7 +175,7 @@ test(
 
 test(
   'close waits for running jobs; on timeout it releases them without using an attempt',
-  inWorld(async (kafka, world) => {
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail', { attempts: 1 })
     await queue.addBulk(jobs(3))
     let reason: unknown
@@ -198,9 +199,10 @@ test(
 )
 
 test(
-  'finished jobs are deleted from the log',
-  onLegacy(async (kafka, world) => {
-    const queue = await kafka.queue('mail')
+  'with klamm.queue.group, finished records are deleted from the log',
+  onStore(async (kafka, world) => {
+    await createShareQueue(kafka, 'mail')
+    const queue = new ShareQueue(kafka, 'mail')
     await queue.addBulk(jobs(100))
     queue.worker(() => {}, { concurrency: 10 })
     const admin = kafka.admin()
@@ -208,13 +210,13 @@ test(
       await world.clock.sleep(1_000)
       return (await admin.fetchTopicOffsets('mail'))[0]?.low === 100
     }, '6m')
-    await expectCounts(world, queue, {})
+    expect(await queue.unfinished()).toBe(0)
   }),
 )
 
 test(
   'a share consumer rejects setConcurrency() during iteration, as it would strand messages',
-  onLegacy(async kafka => {
+  onKafka(async kafka => {
     await (await kafka.queue('mail')).add('a', 1)
     const consumer = kafka.shareConsumer({ groupId: 'mail', topics: ['mail'] })
     for await (const _ of consumer.messages()) {

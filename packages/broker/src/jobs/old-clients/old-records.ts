@@ -3,6 +3,7 @@
 
 import { Buffer } from 'node:buffer'
 import {
+  claimHeader,
   headerInteger,
   headerText,
   isControlBatch,
@@ -14,6 +15,7 @@ import {
   readBatchHeader,
   reservedSchedulePrefix,
   retryKeyPrefix,
+  storeEventHeader,
   textHeader,
 } from '@klamm/protocol'
 import { addedHeader } from '@klamm/protocol/jobs'
@@ -22,15 +24,13 @@ import type { Partition } from '../../partition/partition.ts'
 import { indexedRecordOf } from '../../schedule/schedule-records.ts'
 import { type ProducedRecord, producedJobOf, unreadableBatch } from '../serving/produced-jobs.ts'
 import type { OldEvent } from './core/events.ts'
-import { claimHeader, type Forwarded, type ForwardedItem } from './core/forwarded.ts'
+import type { Forwarded, ForwardedItem } from './core/forwarded.ts'
 
 /** The suffixes of the topics. Of the last three, partition 0 is read. */
 export const oldTopics = ['high', 'low', 'later', 'job-control', 'job-events'] as const
 export type OldTopic = (typeof oldTopics)[number]
 
 const typeHeader = 'klamm.event'
-/** Marks the store's own events. */
-const storeHeader = 'klamm.store'
 const pageBytes = 256 * 1024
 const pageRecords = 1_000
 /** Their deduplication windows are not for the ids of jobs. */
@@ -41,7 +41,7 @@ const lateRetryMs = 86_400_000
 export function eventRecord(message: string, timestamp: number): NewRecord {
   const { type, id, addedAt, value, error } = JSON.parse(message) as OldEvent
   const headers = [textHeader(typeHeader, type), textHeader(addedHeader, addedAt)]
-  headers.push(textHeader(storeHeader, ''))
+  headers.push(textHeader(storeEventHeader, ''))
   if (error !== undefined) headers.push(textHeader(jobHeaders.error, error))
   const bytes = value === undefined ? null : Buffer.from(value, 'base64')
   return { key: Buffer.from(id), value: bytes, headers, timestamp }
@@ -115,7 +115,7 @@ function itemOf(
   }
   const types = kind === 'job-control' ? (['cancelled'] as const) : reportTypes
   const is = types.find(each => each === headerText(headers, typeHeader))
-  if (is === undefined || headers.some(header => header.key === storeHeader)) return undefined
+  if (is === undefined || headers.some(header => header.key === storeEventHeader)) return undefined
   return {
     is: is === 'failed' ? 'completed' : is,
     hasFailed: is === 'failed' || undefined,

@@ -44,6 +44,7 @@ import { receive } from './inbox.ts'
 import { cancelById, signalById } from './kept-changes.ts'
 import { keepRemoval } from './kept-removals.ts'
 import { settlePassedOver } from './late-events.ts'
+import { endMigration, importDead, importEnded } from './migration-imports.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { retryJob, wrongState } from './redriving.ts'
@@ -235,7 +236,9 @@ const appliers: {
     return job !== undefined && endUndo(store, job, name)
   },
   wake: wakeJob,
-  importDead: (store, given) => store.oldClients.importDead(store, given),
+  importDead,
+  importEnded,
+  endMigration,
   feed: (store, given) => store.oldClients.applyForwarded(store, given),
   // A queue of that kind has taken the operation.
   bullmq({ address }) {

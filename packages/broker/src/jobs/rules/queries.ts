@@ -18,7 +18,6 @@ import {
 } from '@klamm/protocol/jobs'
 import { heldJobs, holdOf, isUnhandled, unhandledJobs } from '../state/declined.ts'
 import { groupHeldBy } from '../state/groups.ts'
-import { readFact } from '../state/id-facts.ts'
 import { currentJob, findDependent, findJob, holderOf, isReserved } from '../state/ids.ts'
 import { isFinal, type Job, listedJob, readJob, shownRules, versionOf } from '../state/job.ts'
 import { findState, listStates } from '../state/key-state.ts'
@@ -43,6 +42,7 @@ import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { describeMessages } from './erasing.ts'
 import { isKeptIn } from './kept-copies.ts'
+import { isMigrated } from './migration-imports.ts'
 import { claimedJob } from './outcomes.ts'
 import { readOutputs } from './output.ts'
 import { listRelated } from './related-jobs.ts'
@@ -98,7 +98,7 @@ const answerers: {
   delivered: (store, { sequence }) => isDelivered(store, sequence),
   keptIn: (store, { partitions }) => isKeptIn(store, partitions),
   retriesReported: areRetriesReported,
-  retryKey: (store, { id }) => readFact(store, 'retry', id) ?? null,
+  migrated: isMigrated,
   count: countJobs,
   dependencies(store, query) {
     const job = findDependent(store, query.id)

@@ -1,13 +1,13 @@
 // Builds the records in which a share consumer gets its jobs.
 
 import { type BufferPool, totalBytes } from '@klamm/base'
-import { BatchBuilder, type RecordHeader, textHeader } from '@klamm/protocol'
+import { BatchBuilder, claimHeader, type RecordHeader, textHeader } from '@klamm/protocol'
 import { addedHeader, type ClaimedJob } from '@klamm/protocol/jobs'
 import { type Suspicion, suspicions } from '@klamm/protocol/suspicion'
 import type { AcquiredRecords } from '../../share/core/share-partition-state.ts'
 import type { DeliveredRecords } from '../../share/share-partition.ts'
 import { deliveredAddedAt } from '../old-clients/core/cancellations.ts'
-import { claimHeader, claimText } from '../old-clients/core/forwarded.ts'
+import { claimText } from '../old-clients/core/forwarded.ts'
 import { recordOf } from '../serving/job-records.ts'
 import type { Store } from '../state/store.ts'
 

@@ -96,7 +96,6 @@ export interface OldClients<Store> {
   ended(store: Store, job: Job, ending: Ending): void
   /** Does a bounded amount of work. Returns true if some is left. */
   upkeep(store: Store): boolean
-  /** The operations `feed` and `importDead`. */
+  /** The operation `feed`. */
   applyForwarded(store: Store, given: JobOperations['feed'][0]): JobOperations['feed'][1]
-  importDead(store: Store, given: JobOperations['importDead'][0]): boolean
 }

@@ -184,8 +184,8 @@ export const kinds = {
   /** A partition of another topic of the queue. The next offset, and the sender's leader epoch. */
   forwardedPosition: 'vf',
 
-  // Owner: old-clients/core/dead-letters.ts
-  /** A partition of the dead letter topic. The next offset to import. */
+  // Owner: rules/migration-imports.ts
+  /** A dead letter topic. The next offset to import. Without a topic: the migration has ended. */
   importedPosition: 'vd',
 
   // Owner: old-clients/core/arrivals.ts

@@ -74,7 +74,7 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
     has => adds(has) && (has.read || has.readEvents),
   ],
   ['output', asking({ op: 'output' }), has => has.read || has.readEvents],
-  ['counting', asking({ op: 'summary' }), has => has.describe || has.read],
+  ['counting', asking({ op: 'summary' }, { op: 'migrated' }), has => has.describe || has.read],
   [
     'a result',
     asking({ op: 'watch' }, { op: 'find' }, { op: 'find', parts: ['result', 'progress'] }),
@@ -83,7 +83,7 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
   [
     'any other query',
     asking(
-      ...(['list', 'dependencies', 'groups', 'schedulers', 'retryKey'] as const).map(op => ({
+      ...(['list', 'dependencies', 'groups', 'schedulers'] as const).map(op => ({
         op,
       })),
       ...['data', 'attempts', 'log', 'steps'].map(part => ({ op: 'find' as const, parts: [part] })),

@@ -146,7 +146,8 @@ export function mayQuery(access: Access, topic: string, query: JobQuery): boolea
     const isPassive = query.build === undefined && query.ids === undefined
     return isPassive ? access.may('describe', 'topic', topic) : mayAddJobs(access, topic)
   }
-  if (query.op === 'summary') return access.may('describe', 'topic', topic)
+  if (query.op === 'summary' || query.op === 'migrated')
+    return access.may('describe', 'topic', topic)
   if (query.op === 'bullmq') {
     const isBrief = query.queries.every(each => each.get === 'overview')
     return isBrief && access.may('describe', 'topic', topic)

@@ -68,7 +68,7 @@ export async function addJobs(
   if (data === undefined && fstatSync(0).isDirectory()) {
     throw new ConfigError('standard input is a directory')
   }
-  await using queue = await openQueue(kafka, queueName, options.create)
+  await using queue = await openQueue(kafka, queueName, { create: options.create })
   const adder = new JobAdder(queue, globals, options)
   if (data === undefined) await adder.addLines(await maxMessageBytesOf(admin, queue.topic))
   else await adder.add([{ data: Buffer.from(data) }])

@@ -256,7 +256,7 @@ function remove(): Command {
     .requiredOption('--yes', confirmation)
     .action((name: string, _options: object, command: Command) =>
       withAdmin(command, async (_admin, _globals, kafka) => {
-        await using queue = await openQueue(kafka, name)
+        await using queue = await openQueue(kafka, name, { migrates: true })
         await queue.delete()
         printStatus(`queue ${name} is deleted`)
       }),

@@ -15,7 +15,7 @@ type Grant = readonly [readonly Acl['operation'][], readonly Resource[]]
 const jobTopics = ['normal', 'high', 'low'] as const
 const allTopics = [...jobTopics, 'later', 'control', 'events', 'dead'] as const
 
-/** They also cover a queue that is not a job store. */
+/** They also cover a queue on Apache Kafka. */
 const roles = {
   add: [[['write'], [...jobTopics, 'later', 'control', 'events']]],
   work: [

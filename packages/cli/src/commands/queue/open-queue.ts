@@ -13,11 +13,16 @@ export type RawQueue = Queue<Buffer, Buffer, Buffer, Buffer, unknown, Buffer>
 
 const buffers: Serde<Buffer> = { serialize: data => data, deserialize: data => Buffer.from(data) }
 
-export async function openQueue(kafka: Kafka, name: string, create = false): Promise<RawQueue> {
+/** A migration cannot be undone, so only a command that says so starts one. */
+export async function openQueue(
+  kafka: Kafka,
+  name: string,
+  { create = false, migrates = false } = {},
+): Promise<RawQueue> {
   try {
     // A queue that is created with a serde for state would keep state.
     const state = create ? undefined : buffers
-    return await kafka.queue(name, { create, data: buffers, result: buffers, state })
+    return await kafka.queue(name, { create, migrates, data: buffers, result: buffers, state })
   } catch (error) {
     if (!KafkaError.is(error) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error
     const hint = suggestion(name, await kafka.listQueues())
@@ -32,9 +37,10 @@ export async function openQueue(kafka: Kafka, name: string, create = false): Pro
 export function withQueue(
   command: Command,
   use: (queue: RawQueue, globals: GlobalOptions, kafka: Kafka) => Promise<void>,
+  options?: Parameters<typeof openQueue>[2],
 ): Promise<void> {
   return withAdmin(command, async (_admin, globals, kafka) => {
-    await using queue = await openQueue(kafka, command.processedArgs[0])
+    await using queue = await openQueue(kafka, command.processedArgs[0], options)
     await use(queue, globals, kafka)
   })
 }

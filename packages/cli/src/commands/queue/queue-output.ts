@@ -11,8 +11,9 @@ import {
   type QueueSummary,
   type StoredJob,
 } from '@klamm/client'
-import { QueueInspector } from '@klamm/client/internal'
+import { needsMigration, QueueInspector } from '@klamm/client/internal'
 import { describeStuck, readLastFailure, readQueueState, type StuckQueue } from '@klamm/inspect'
+import { unfinishedMigration } from '@klamm/inspect/health/queue-warnings'
 import { encoded } from '../../consume/record-format.ts'
 import type { GlobalOptions } from '../../options.ts'
 import {
@@ -39,13 +40,15 @@ const maxCellLength = 60
 /** The number of queues whose counts are requested concurrently. */
 export const parallelQueues = 8
 
-interface QueueRow extends JobCounts {
+interface QueueRow extends Partial<JobCounts> {
   readonly name: string
   readonly blocked?: number
   readonly suspended?: number
   readonly paused?: boolean
   readonly stuck?: StuckQueue | undefined
   readonly overdue?: number | undefined
+  /** Why it has no counts. */
+  readonly problem?: string
 }
 
 export async function printQueues(
@@ -66,10 +69,15 @@ export async function printQueues(
       overdue,
     }
   }
+  const rowOrProblem = (name: string): Promise<QueueRow> =>
+    rowOf(name).catch((error: unknown) => {
+      if (needsMigration(error)) return { name, problem: error.message }
+      throw error
+    })
   const names = await kafka.listQueues()
   const rows: QueueRow[] = []
   for (let i = 0; i < names.length; i += parallelQueues) {
-    rows.push(...(await Promise.all(names.slice(i, i + parallelQueues).map(rowOf))))
+    rows.push(...(await Promise.all(names.slice(i, i + parallelQueues).map(rowOrProblem))))
   }
   const ifUsed = (column: Column<QueueRow>) => (rows.some(column.cell) ? [column] : [])
   printRows(globals, rows, [
@@ -84,6 +92,7 @@ export async function printQueues(
     ...ifUsed({ title: 'PAUSED', cell: row => row.paused }),
     ...ifUsed({ title: 'STUCK', cell: row => row.stuck?.label }),
     ...ifUsed({ title: 'OVERDUE', cell: row => row.overdue }),
+    ...ifUsed({ title: 'PROBLEM', cell: row => row.problem }),
   ])
 }
 
@@ -100,10 +109,11 @@ export async function printQueue(
   const { counts, workers, summary, stuck, overdue } = state
   if (KafkaError.is(counts)) throw counts
   if (KafkaError.is(workers)) throw workers
-  const lastFailure = await readLastFailure(inspector, counts).catch(ignoreDenial)
+  const lastFailure = await readLastFailure(inspector).catch(ignoreDenial)
   const ofStore = summary && storeFields(summary)
   const { partitions, replicationFactor, history } = settings
   const notes = isStore ? settingNotes(name, await queue.describeSettings()) : []
+  if (state.isMigrating) notes.push(unfinishedMigration(name))
   // Its jobs have their own attempts, back-off and retention.
   const ofBullmq = summary?.bullmq && {
     isBullmq: true,

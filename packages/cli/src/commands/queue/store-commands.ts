@@ -328,14 +328,18 @@ function setGroup(): Command {
 
 function upgrade(): Command {
   return new Command('upgrade')
-    .description('turn a queue from before 0.3.0 into a job store; this cannot be undone')
+    .description('migrate a queue in an earlier format, as opening it does; this cannot be undone')
     .argument('<queue>')
     .action((_name: string, _options: object, command: Command) =>
-      withQueue(command, async (queue, globals) => {
-        await queue.upgrade()
-        const counts = await queue.getJobCounts()
-        if (isHumanReadable(globals)) printStatus(`Queue ${queue.name} is a job store.`)
-        else printJson({ queue: queue.name, isStore: true, counts })
-      }),
+      withQueue(
+        command,
+        async (queue, globals) => {
+          await queue.upgrade()
+          const counts = await queue.getJobCounts()
+          if (isHumanReadable(globals)) printStatus(`Queue ${queue.name} is a job store.`)
+          else printJson({ queue: queue.name, isStore: true, counts })
+        },
+        { migrates: true },
+      ),
     )
 }

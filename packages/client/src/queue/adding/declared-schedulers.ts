@@ -8,7 +8,7 @@ import {
   type SchedulerProblem,
 } from '@klamm/protocol/declarations'
 import { type JobOperations, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
-import { listCronRecords } from '../cluster/cron-records.ts'
+import { listCronRecords } from '../cluster/schedule-topic.ts'
 import { maxListed, maxSkippedHeartbeats } from '../common/limits.ts'
 import type { DefinedSchedulers } from '../definitions/definitions.ts'
 import { isDenied } from '../errors/errors.ts'

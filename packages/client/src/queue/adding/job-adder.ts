@@ -69,11 +69,6 @@ export class JobAdder<Data> {
     return this.#router.sentUnlessFull(id)
   }
 
-  /** Call before the first job is added. `earlier` must not reject. */
-  follow(earlier: Promise<unknown>): void {
-    this.#router.follow(earlier)
-  }
-
   /** Whether `whenSerializable` may have to wait. */
   get preparesData(): boolean {
     return this.#store.format.data.preparesEncoding

@@ -104,11 +104,6 @@ export class JobRouter {
     return calls.some(({ jobs }) => jobs.some(job => job.id === id)) ? this.sent(id) : undefined
   }
 
-  /** Later calls wait for jobs that are on another way to the store. */
-  follow(earlier: Promise<unknown>): void {
-    void this.#sendWaiting(earlier)
-  }
-
   send(jobs: readonly NewJob[]): Promise<RoutedJob[]> {
     const { promise, resolve, reject } = Promise.withResolvers<RoutedJob[]>()
     const call: Call = {
@@ -141,13 +136,13 @@ export class JobRouter {
     void this.#sendWaiting()
   }
 
-  async #sendWaiting(earlier?: Promise<unknown>): Promise<void> {
+  async #sendWaiting(): Promise<void> {
     if (this.#isSending) return
     const { leaders, operations } = this.#store
     this.#isSending = true
     do {
       // The calls of one tick share their requests.
-      await earlier
+      await undefined
       let failure: unknown
       if (this.#isStale || this.#count !== leaders.count) {
         failure = await this.#adoptCount().catch((error: unknown) => error)

@@ -3,7 +3,7 @@
 import { type DescribedScheduler, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
 import { levels } from '@klamm/protocol/levels'
 import { invalid, KafkaError } from '../../errors.ts'
-import { listCronRecords } from '../cluster/cron-records.ts'
+import { listCronRecords } from '../cluster/schedule-topic.ts'
 import { deliveryMs, maxListed } from '../common/limits.ts'
 import { needsLevel, requireDeclarations } from '../errors/errors.ts'
 import { encodedHeaders } from '../payloads/job-headers.ts'

@@ -1,5 +1,5 @@
 // What a `Queue` needs of the place where its jobs are kept. `StoreQueue` implements this on a job
-// store, and `LegacyQueue` on a share group, for Apache Kafka and queues that were not upgraded.
+// store, and `KafkaQueue` on a share group of Apache Kafka.
 
 import type { Producer } from '../../producer/producer.ts'
 import type { QueueContext } from '../cluster/stored-queue.ts'
@@ -19,7 +19,7 @@ import type {
 import type { DeadLetterSource } from './dead-letters.ts'
 import type { JobSelector } from './selector.ts'
 
-/** What the backends of one `Queue` share. */
+/** What a `Queue` gives its backend. */
 export interface QueueParts<Data, Result> {
   readonly context: QueueContext
   readonly data: Payloads<Data>

@@ -19,16 +19,16 @@ export interface DeadLetterSource<Data> {
 
 /** The jobs of a queue that have failed permanently. */
 export class DeadLetters<Data = unknown> {
-  readonly #source: () => DeadLetterSource<Data>
+  readonly #source: DeadLetterSource<Data>
 
   /** Do not call this directly; use `queue.deadLetters`. */
-  constructor(source: () => DeadLetterSource<Data>) {
+  constructor(source: DeadLetterSource<Data>) {
     this.#source = source
   }
 
   /** Returns the oldest dead letters, leaving out those that were redriven or removed. */
   async list(options: ListOptions = {}): Promise<DeadLetter<Data>[]> {
-    return await this.#source().list(limitOf('deadLetters.list', options))
+    return await this.#source.list(limitOf('deadLetters.list', options))
   }
 
   /**
@@ -37,12 +37,12 @@ export class DeadLetters<Data = unknown> {
    * once, even by concurrent or repeated calls.
    */
   async redrive(which: DeadLetterSelection): Promise<number> {
-    return await this.#source().redrive(selectedIds(which))
+    return await this.#source.redrive(selectedIds(which))
   }
 
   /** Discards the selected dead letters, and resolves with the number discarded. */
   async remove(which: DeadLetterSelection): Promise<number> {
-    return await this.#source().remove(selectedIds(which))
+    return await this.#source.remove(selectedIds(which))
   }
 }
 

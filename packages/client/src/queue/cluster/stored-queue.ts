@@ -43,7 +43,7 @@ export type TopicRole = keyof QueueTopics
  * authorized to describe the topic.
  */
 export type TopicState = readonly (readonly number[])[] | 'missing' | 'denied'
-export type TopicStates = Readonly<Record<Exclude<TopicRole, 'control'>, TopicState>>
+export type TopicStates = Readonly<Record<TopicRole, TopicState>>
 
 /** A queue's topics, whether or not they exist, and what its cluster supports. */
 export type FoundQueue = Omit<QueueContext, 'openCore'>
@@ -88,22 +88,12 @@ async function clusterKind(
   return { isKlamm, level: new ClusterLevel(core, level ?? 0) }
 }
 
-/**
- * Uses a single Metadata response, so that all topic states are from the same moment. It omits the
- * control topic: a request for all topics makes brokers of 0.4.0 create it.
- */
+/** Uses a single Metadata response, so that all topic states are from the same moment. */
 export function topicStates(
-  { core, name, topics: { control, ...topics } }: QueueAddress,
+  { core, name, topics }: QueueAddress,
   options?: AdminCallOptions,
 ): Promise<TopicStates> {
   return statesOf(core, name, topics, options)
-}
-
-export async function controlState(
-  { core, name, topics: { control } }: QueueAddress,
-  options?: AdminCallOptions,
-): Promise<TopicState> {
-  return (await statesOf(core, name, { control }, options)).control
 }
 
 export function statesOf<Role extends string>(

@@ -6,23 +6,17 @@ import { invalid } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
 
 export interface QueueTopics {
-  /**
-   * The topics that hold the jobs that are ready to run, one topic per priority. The `normal` topic
-   * has the name of the queue, or one that `escapedTopicOf` derives from it.
-   */
-  readonly high: string
+  /** The queue's own topic. It has the queue's name, or one that `escapedTopicOf` derives. */
   readonly normal: string
+  /** With `priorities`, producers may write to these, and the brokers forward the jobs. */
+  readonly high: string
   readonly low: string
-  /**
-   * The schedule topic, which holds delayed jobs and cron schedules. When a job is due, the broker
-   * moves it to a topic that workers read. Jobs with a `jobId` or an ordering key are also written
-   * here first, so that the broker can deduplicate or order them.
-   */
+  /** The schedule topic: an inbox for the delayed jobs of producers, with their cron records. */
   readonly later: string
   readonly dead: string
   /** The topic with the progress updates and results of jobs. */
   readonly events: string
-  /** Records which jobs were cancelled or redriven; see `controlPartitions`. */
+  /** On Apache Kafka, and from before a migration: cancellations and removed dead letters. */
   readonly control: string
 }
 

@@ -13,19 +13,6 @@ export function needsKlamm(feature: string): KafkaError {
   return new KafkaError('ERR_UNSUPPORTED_VERSION', message)
 }
 
-export function needsStore(
-  { name, isKlamm, level }: { name: string; isKlamm: boolean; level: ClusterLevel },
-  feature: string,
-): KafkaError {
-  if (!isKlamm) return needsKlamm(feature)
-  const first = level.has('stores')
-    ? 'run'
-    : 'update all brokers, run klamm cluster upgrade, and then'
-  const problem = `${feature} needs a job store, but queue ${name} is not one yet`
-  const advice = `${first} klamm queue upgrade ${name}`
-  return new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
-}
-
 export function needsLevel(level: keyof typeof levels, feature: string): KafkaError {
   const advice = 'update all brokers, run klamm cluster upgrade, and try again after 5 s'
   const message = `${feature} needs klamm.version ${levels[level]}; ${advice}`

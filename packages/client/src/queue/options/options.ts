@@ -128,7 +128,9 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
   const isObject = typeof options === 'object' && options !== null
   checkNames(
     'a queue',
-    isObject ? { ...options, legacy: undefined, build: undefined, isOverride: undefined } : options,
+    isObject
+      ? { ...options, migrates: undefined, build: undefined, isOverride: undefined }
+      : options,
     [
       ...settingNames,
       'create',

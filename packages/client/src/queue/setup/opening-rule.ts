@@ -67,7 +67,7 @@ interface Opening {
   readonly order: QueueOrder
 }
 
-/** For a job store. Resolves with the object that keeps a definition declared. */
+/** Resolves with the object that keeps a definition declared. */
 export async function declareSettings(
   context: QueueContext,
   options: Options,

@@ -25,7 +25,7 @@ const overridable = [
   'retention',
   'deadLetterRetention',
 ]
-const withoutStore = ['attempts', 'backoff', 'limiter', 'ordered', 'deadLetterRetention']
+const onApacheKafka = ['attempts', 'backoff', 'limiter', 'ordered', 'deadLetterRetention']
 
 export async function overrideSettings(
   context: QueueContext,
@@ -81,17 +81,14 @@ async function change(
   return [...writes.keys()] as SettingName[]
 }
 
-export async function describeSettings(
-  context: QueueContext,
-  isStore: boolean,
-): Promise<SettingInfo[]> {
+export async function describeSettings(context: QueueContext): Promise<SettingInfo[]> {
   const { normal, high } = await topicStates(context)
   if (!exists(normal)) throw notFound(context.name)
   const state = await readState(context)
   const { newest } = state.sources
   let running = noDeclarations
   let problems: string[] = []
-  if (isStore) {
+  if (context.isKlamm) {
     using leaders = await leadersOf(context)
     running = await leaders.query(0, { op: 'declarations' })
     problems = running.schedulers?.problems.map(([id, problem]) => `${id}: ${problem}`) ?? []
@@ -110,7 +107,7 @@ export async function describeSettings(
   }
   const hasPriorities = context.isKlamm && exists(high)
   const all = [
-    ...(isStore ? reversibleNames : withoutStore).flatMap(
+    ...(context.isKlamm ? reversibleNames : onApacheKafka).flatMap(
       name => infoOf(state, name, running) ?? [],
     ),
     fixed('partitions', normal.length, normal.length === 1),

@@ -100,7 +100,7 @@ function writeTopic(
   validateOnly: boolean,
 ): Promise<void> {
   const write = name === 'retention' ? writeRetention : writeDeadLetterRetention
-  return write(context, ms, { isStore: true, validateOnly })
+  return write(context, ms, { validateOnly })
 }
 
 /**

@@ -12,13 +12,12 @@ import { listTopics } from '../../admin/describe-topics.ts'
 import { deleteGroups, describeGroups } from '../../admin/groups.ts'
 import { type AdminCallOptions, settleOne } from '../../admin/retry-loop.ts'
 import { describeShareGroups } from '../../admin/share-groups.ts'
-import { fetchTopicOffsets } from '../../admin/topic-offsets.ts'
 import { createPartitions, createTopics, deleteTopics, type NewTopic } from '../../admin/topics.ts'
 import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
+import { unlessAborted } from '../../network/with-timeout.ts'
 import { formatValue } from '../../option-checks.ts'
 import {
-  controlState,
   exists,
   type FoundQueue,
   findQueue,
@@ -26,7 +25,6 @@ import {
   type QueueContext,
   readableConfigs,
   type TopicRole,
-  type TopicState,
   type TopicStates,
   topicStates,
 } from '../cluster/stored-queue.ts'
@@ -38,7 +36,7 @@ import {
   queueNameOf,
   topicsOf,
 } from '../common/topics.ts'
-import { hasCode, isDenied, needsStore } from '../errors/errors.ts'
+import { hasCode, isDenied, needsKlamm } from '../errors/errors.ts'
 import {
   type Configs,
   givenGroupConfigs,
@@ -58,6 +56,7 @@ import {
   type Takeover,
   takeOverTopics,
 } from './existing-topics.ts'
+import { migrate, notMigrated, resumeMigration, wasShareGroup } from './migration/migration.ts'
 import { declareSettings, irreversiblePart, orderOf, warnOfDirectOverride } from './opening-rule.ts'
 import { setDeadLetterRetention, setRetention } from './topic-retention.ts'
 import { copyRules, isJobStore, summariesOf } from './upkeep.ts'
@@ -65,25 +64,15 @@ import { copyRules, isJobStore, summariesOf } from './upkeep.ts'
 type SetupOptions = SettingOptions &
   Pick<
     QueueOptions,
-    'create' | 'signal' | 'legacy' | 'state' | 'takeOver' | 'build' | 'isOverride'
+    'create' | 'signal' | 'migrates' | 'state' | 'takeOver' | 'build' | 'isOverride'
   > & {
     readonly isBullmq?: boolean
   }
 
 export interface OpenedQueue {
-  /**
-   * `ordered` is true if jobs may have an ordering key. `priorities` is true if jobs may have a
-   * priority. If the user is not authorized to look up whether the queue has one of these features,
-   * the client assumes that it does.
-   */
-  readonly ordered: boolean
-  readonly priorities: boolean
   readonly order: QueueOrder
-  /** Set for a definition on a job store. */
+  /** Undefined on Apache Kafka, and for an opening that declares nothing. */
   readonly declaring?: Declaring | undefined
-  readonly isStore: boolean
-  /** The topics that the workers of a queue that is not a job store read. */
-  readonly subscription: readonly string[]
 }
 
 /** Finds a queue's topics, or chooses them for a new queue. */
@@ -100,12 +89,8 @@ export async function locate(
   }
   const escaped = escapedTopicOf(name)
   const mayEscape = found.topics.normal === name && escaped.length <= maxTopicLength
-  if (!create || !mayEscape || !wantsStore(found, options)) return found
+  if (!create || !mayEscape || !found.isKlamm) return found
   return (await collides(found, signal)) ? { ...found, topics: topicsOf(escaped) } : found
-}
-
-function wantsStore({ isKlamm, name, topics }: FoundQueue, { legacy }: SetupOptions): boolean {
-  return isKlamm && (topics.normal !== name || legacy !== true)
 }
 
 /** Kafka refuses a topic that differs from an existing one only in `.` and `_`. */
@@ -122,9 +107,9 @@ export async function setUp(
   wanted: SetupOptions,
   isFirstTry = true,
 ): Promise<OpenedQueue> {
-  const { core, name, topics, isKlamm } = context
+  const { core, topics, isKlamm } = context
   const addsState = wanted.state !== undefined && wanted.create !== false
-  if (addsState && !isKlamm) throw needsStore(context, 'the queue option state')
+  if (addsState && !isKlamm) throw needsKlamm('the queue option state')
   const asked = addsState ? { ...wanted, ordered: true } : wanted
   const { signal, create = true } = asked
   const stored = await readStored(context, create, signal)
@@ -134,14 +119,12 @@ export async function setUp(
   const problems: Problems = {}
   const isLenient = asked.build !== undefined && create && !isNew && !isPlain
   const options = isLenient ? withoutConflicts(context, stored, asked, problems) : asked
-  const config = configs.normal?.get(queueTopicConfigs.store)?.value === 'true'
-  let isStore = isNew || isPlain ? wantsStore(context, options) : config
-  const createsStore = create && isStore && options.isBullmq !== true
-  const takeover = await planTakeover(context, stored, { ...options, createsStore })
-  if (!isNew && configs.normal === undefined) isStore = await isJobStore(context, signal)
-  const setting = addsState ? 'state' : storeOnlySetting(options)
-  if (setting !== undefined && !isStore) throw needsStore(context, `the queue option ${setting}`)
-  const hasRecord = isStore && configs.group !== undefined
+  const declares = isKlamm && create && options.isBullmq !== true
+  const takeover = await planTakeover(context, stored, { ...options, createsStore: declares })
+  if (isKlamm && !isNew && !isPlain) await requireStore(context, configs.normal, options)
+  const setting = isKlamm ? undefined : storeOnlySetting(options)
+  if (setting !== undefined) throw needsKlamm(`the queue option ${setting}`)
+  const hasRecord = isKlamm && configs.group !== undefined
   const usesRule = hasRecord && !isNew && !isPlain
   const direct = usesRule ? irreversiblePart(options) : options
   const given = givenGroupConfigs(topics, direct, isKlamm)
@@ -152,44 +135,48 @@ export async function setUp(
     if (!isLenient) checkConflicts(context, stored, options)
     const { deadLetterRetention } = direct
     const partitions = growsLater ? undefined : options.partitions
-    const changes = { ...options, deadLetterRetention, partitions, isStore, takeover }
+    const changes = { ...options, deadLetterRetention, partitions, takeover }
     await apply(context, stored, given, changes, asked.build === undefined ? undefined : problems)
   }
   for (const [setting, problem] of Object.entries(problems)) {
     warnOf(context, `${setting} could not be applied: ${problem}`)
   }
   if (!usesRule) warnOfDirectOverride(context, options)
-  if (createsStore && isFirstTry && (isNew || states.later === 'missing')) {
+  if (declares && isFirstTry && (isNew || states.later === 'missing')) {
     // A producer may have created a topic in the meantime.
     const roles = foreignRoles(context, await readStored(context, true, signal))
     if (roles.some(role => !takeover.roles.includes(role))) return setUp(context, wanted, false)
   }
-  if (!isKlamm) {
-    return { ordered: false, priorities: false, order, isStore, subscription: [name] }
-  }
-  // Another process may have created the queue first, as the other kind.
-  if (isNew) isStore = await isJobStore(context, signal)
-  // On a queue of the other kind, it would delete waiting jobs.
-  if (isStore) await setRetention(context, direct, configs.normal)
-  if (isStore) await core.metadata.topic(topics.normal, { signal })
+  if (!isKlamm) return { order }
+  // Another process may have created the topic first.
+  if (isNew) await requireStore(context, undefined, options)
+  await setRetention(context, direct, configs.normal)
+  await core.metadata.topic(topics.normal, { signal })
   const opening = { stored, usesRule, asked, problems, order }
-  const declares = isStore && create && options.isBullmq !== true
   const declaring = declares ? await declareSettings(context, options, opening) : undefined
-  if (growsLater) await growAfterRule(context, order, { ...options, isStore, takeover }, problems)
-  // Workers subscribe to the priority topics even if those topics do not exist yet, in case
-  // priorities are turned on later.
-  const roles = (['high', 'normal', 'low'] as const).filter(role => states[role] !== 'denied')
-  return {
-    ordered: order.isOrdered ?? true,
-    priorities: options.priorities ?? states.high !== 'missing',
-    order,
-    declaring,
-    isStore,
-    subscription: roles.map(role => topics[role]),
-  }
+  if (growsLater) await growAfterRule(context, order, { ...options, takeover }, problems)
+  return { order, declaring }
 }
 
-type Changes = SetupOptions & { readonly isStore: boolean; readonly takeover: Takeover }
+/** Migrates a queue that is a share group. Without the `configs` of its topic, asks its leader. */
+async function requireStore(
+  context: QueueContext,
+  configs: StoredConfigs | undefined,
+  { isBullmq, migrates = true, signal }: SetupOptions,
+): Promise<void> {
+  const isStore = configs
+    ? configs.get(queueTopicConfigs.store)?.value === 'true'
+    : await isJobStore(context, signal)
+  if (isStore) {
+    if (migrates && wasShareGroup(configs)) await unlessAborted(resumeMigration(context), signal)
+  } else if (isBullmq) {
+    const problem = `the queue ${context.name} exists, but was not created for BullMQ`
+    throw new KafkaError('INVALID_REQUEST', `${problem}; choose another name or prefix`)
+  } else if (migrates) await unlessAborted(migrate(context), signal)
+  else throw notMigrated(context.name)
+}
+
+type Changes = SetupOptions & { readonly takeover: Takeover }
 
 /** With `problems`, a setting that is refused is noted there, unless jobs depend on it. */
 async function apply(
@@ -227,11 +214,10 @@ async function apply(
     state !== undefined ||
     changes[queueGroupConfigs.ordered] === true
   await change(grows ? others : changes).catch(isNeeded ? undefined : tolerate('the settings'))
-  // Only older clients use the control topic of a store, and the brokers create it for them.
-  const needsControl = !options.isStore
-  const control = needsControl ? { control: await controlState(context, { signal }) } : {}
-  await createMissing(context, { ...states, ...control }, ['normal', 'events', 'control'], options)
-  if (isKlamm) await createMissing(context, states, ['later'], options)
+  if (isKlamm) {
+    await createMissing(context, states, ['normal', 'events'], options)
+    await createMissing(context, states, ['later'], options)
+  } else await createMissing(context, states, ['normal', 'events', 'control'], options)
   if (options.takeover.roles.length > 0) await takeOverTopics(context, options.takeover, { signal })
   if (options.priorities === true)
     await createMissing(context, states, ['high', 'low'], options).catch(tolerate('priorities'))
@@ -289,12 +275,11 @@ async function checkGroupIsFree(context: QueueContext, signal?: AbortSignal): Pr
   )
 }
 
-/** Skips a role that has no state. */
 async function createMissing(
   context: QueueContext,
-  states: Partial<Record<TopicRole, TopicState>>,
+  states: TopicStates,
   roles: readonly TopicRole[],
-  { partitions = 1, replicationFactor, signal, isStore, isBullmq }: Changes,
+  { partitions = 1, replicationFactor, signal, isBullmq }: Changes,
 ): Promise<void> {
   const { core, name, topics, isKlamm } = context
   const isNew = states.normal === 'missing'
@@ -305,7 +290,7 @@ async function createMissing(
   )
   if (missing.length === 0) return
   const configs = topicConfigs(topics, isKlamm)
-  if (isStore) {
+  if (isKlamm) {
     const named = name === topics.normal ? {} : { [queueTopicConfigs.name]: name }
     const kind = isBullmq ? { [queueTopicConfigs.bullmq]: true } : {}
     configs.normal = { ...configs.normal, [queueTopicConfigs.store]: true, ...named, ...kind }
@@ -316,8 +301,7 @@ async function createMissing(
       const numPartitions = { normal: partitions, control: 2 }[role as string] ?? 1
       return { ...topic, numPartitions, replicationFactor }
     }
-    // Give the high- and low-priority topics the same replicas as the normal-priority topic,
-    // because a broker can order jobs by priority only among the partitions that it leads.
+    // With the same replicas, a priority topic is available whenever the store is.
     const normal = await core.metadata.topic(topics.normal, { signal })
     return { ...topic, replicaAssignment: normal.partitions }
   }
@@ -348,7 +332,7 @@ function isTolerable(error: unknown): error is KafkaError {
 async function growPartitions(
   context: QueueContext,
   ordered: boolean,
-  { partitions: count, signal, isStore }: Changes,
+  { partitions: count, signal }: Changes,
 ): Promise<void> {
   if (count === undefined) return
   const { core, name, topics, isKlamm } = context
@@ -356,7 +340,7 @@ async function growPartitions(
   const roles = isKlamm ? (['normal', 'high', 'low'] as const) : (['normal'] as const)
   const small = roles.filter(role => exists(states[role]) && states[role].length < count)
   if (small.length === 0) return
-  if (ordered && (await holdsJobs(context, isStore, signal))) {
+  if (ordered && (await holdsJobs(context))) {
     const problem = 'the queue has ordered: true and still holds jobs, which could run out of order'
     throw invalid(`cannot increase the partitions of queue ${name} to ${count}: ${problem}`)
   }
@@ -364,7 +348,7 @@ async function growPartitions(
   const results = await createPartitions(core, { topicPartitions }, { signal, failures: 'return' })
   // INVALID_PARTITIONS means that another process has added the partitions in the meantime.
   throwUnless(results, 'INVALID_PARTITIONS')
-  if (!isStore || !exists(states.normal)) return
+  if (!isKlamm || !exists(states.normal)) return
   await settleOne(core, `adding partitions to queue ${name}`, { signal }, async () => {
     const [topic] = await core.metadata.topics([topics.normal], { signal })
     if ((topic?.partitions.length ?? 0) >= count) return
@@ -373,15 +357,7 @@ async function growPartitions(
   await copyRules(context, states.normal.length)
 }
 
-async function holdsJobs(
-  context: QueueContext,
-  isStore: boolean,
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  if (!isStore) {
-    const offsets = await fetchTopicOffsets(context.core, context.topics.normal, { signal })
-    return offsets.some(({ low, high }) => low < high)
-  }
+async function holdsJobs(context: QueueContext): Promise<boolean> {
   return (await summariesOf(context)).some(({ counts, schedulers }) => {
     const { waiting, active, delayed, blocked, suspended } = counts
     return waiting + active + delayed + blocked + suspended + schedulers > 0
@@ -453,12 +429,12 @@ export async function listQueues(core: ClientCore, options?: AdminCallOptions): 
  * The group configs are deleted before the topics. Once the topics are gone, another process could
  * create a new queue with the same name, and that queue's configs must not be deleted.
  */
-export async function deleteQueue(context: QueueContext, isStore: boolean): Promise<void> {
+export async function deleteQueue(context: QueueContext): Promise<void> {
   const { core, isKlamm } = context
   const name = context.topics.normal
   const message = `cannot delete queue ${context.name}: workers are connected; close them first`
   // A queue whose leaders are lost, or whose deletion was interrupted, can still be deleted.
-  const summaries = isStore ? await summariesOf(context).catch(() => []) : []
+  const summaries = isKlamm ? await summariesOf(context).catch(() => []) : []
   if (summaries.some(({ workers }) => workers.length > 0)) {
     throw new KafkaError('NON_EMPTY_GROUP', message)
   }

@@ -239,7 +239,7 @@ export async function deleteSubscription(
 ): Promise<void> {
   const context = contextOf(core, topic, name)
   await summaryOf(context)
-  await deleteQueue(context, true)
+  await deleteQueue(context)
 }
 
 /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if there is no such subscription. */

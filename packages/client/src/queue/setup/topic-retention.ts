@@ -2,7 +2,7 @@
 
 import { controlTopicConfigs } from '@klamm/protocol'
 import { alterConfigs } from '../../admin/configs.ts'
-import { controlState, exists, type QueueContext } from '../cluster/stored-queue.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
 import { isDenied } from '../errors/errors.ts'
 import type { StoredConfigs } from '../options/settings.ts'
 import type { Stored } from './existing-topics.ts'
@@ -10,7 +10,6 @@ import type { Stored } from './existing-topics.ts'
 interface Wanted {
   readonly retention?: number | undefined
   readonly deadLetterRetention?: number | undefined
-  readonly isStore?: boolean
   readonly validateOnly?: boolean
   readonly signal?: AbortSignal | undefined
 }
@@ -21,7 +20,7 @@ export async function setRetentions(
   stored: Stored,
   wanted: Wanted,
 ): Promise<void> {
-  await setDeadLetterRetention(context, stored, { ...wanted, isStore: true })
+  await setDeadLetterRetention(context, stored, wanted)
   await setRetention(context, wanted, stored.configs.normal)
 }
 
@@ -70,16 +69,15 @@ export async function setDeadLetterRetention(
 export async function writeDeadLetterRetention(
   context: QueueContext,
   ms: number,
-  { isStore, signal, validateOnly = false }: Wanted,
+  { signal, validateOnly = false }: Wanted,
 ): Promise<void> {
-  const { core, topics } = context
+  const { core, topics, isKlamm } = context
   const ofControl = { 'retention.ms': controlTopicConfigs(ms)['retention.ms'] }
-  const hasControl = !isStore || exists(await controlState(context, { signal }))
   const control = { type: 'topic', name: topics.control, configs: ofControl } as const
   const dead = { type: 'topic', name: topics.dead, configs: { 'retention.ms': ms } } as const
   await alterConfigs(
     core,
-    { resources: hasControl ? [control, dead] : [dead], validateOnly },
+    { resources: isKlamm ? [dead] : [control, dead], validateOnly },
     { signal },
   )
 }

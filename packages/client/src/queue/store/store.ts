@@ -1,6 +1,6 @@
 // What the parts of an open job store share.
 
-import type { CronRecords } from '../cluster/cron-records.ts'
+import type { CronRecords } from '../cluster/schedule-topic.ts'
 import type { QueueContext } from '../cluster/stored-queue.ts'
 import type { JobFormat } from './job-format.ts'
 import type { Leaders } from './leaders.ts'

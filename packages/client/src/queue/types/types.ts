@@ -60,9 +60,9 @@ export interface QueueSettings {
    */
   readonly ordered: boolean
   /**
-   * Enables the job option `priority` in a queue that is not a job store, and for clients before
-   * 0.3.0. Cannot be turned off again, or combined with `ordered`. Default: false.
-   * In a job store, `priority` needs no setting, and this gives lower priorities some turns.
+   * Gives lower priorities some turns, and creates the topics `Q.high` and `Q.low` for producers.
+   * The job option `priority` does not need it. Cannot be turned off again, or combined with
+   * `ordered`. Default: false.
    */
   readonly priorities: boolean
   /**
@@ -137,8 +137,8 @@ export interface QueueOptions<
   readonly takeOver?: boolean | undefined
   /** Aborts the opening of the queue. */
   readonly signal?: AbortSignal | undefined
-  /** @private For tests: whether a new queue is created as before job stores existed. */
-  readonly legacy?: boolean | undefined
+  /** @private False for tools: a queue in an earlier format is refused instead of migrated. */
+  readonly migrates?: boolean | undefined
   /** @private Set by `defineQueue`: a hash of the definition's settings and schedulers. */
   readonly build?: string | undefined
   /** @private For `klamm queue alter`: whether the settings are overrides, where that can be. */

@@ -91,10 +91,6 @@ export class ClaimSource<Data, Result> implements JobSource {
     }
   }
 
-  get running(): number {
-    return this.#slots.running
-  }
-
   async run(): Promise<void> {
     const { leaders, context } = this.#store
     if (this.#state !== 'new') return

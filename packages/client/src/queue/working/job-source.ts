@@ -45,7 +45,6 @@ export interface WorkerParts<Data, Result> {
   readonly onError: (error: unknown) => void
   /** The source can receive jobs. */
   readonly onReady: () => void
-  readonly onJobEnded: () => void
 }
 
 export interface Backend<Data, Result> extends QueueBackend<Data, Result> {
@@ -53,8 +52,6 @@ export interface Backend<Data, Result> extends QueueBackend<Data, Result> {
 }
 
 export interface JobSource {
-  /** The number of running handlers. */
-  readonly running: number
   /** Whether it has stopped before a broker confirmed how some of its jobs ended. */
   readonly hasUnconfirmedResults?: boolean
   /** Runs jobs until the source is closed. Rejects with an error that stops it. */

@@ -86,10 +86,6 @@ export class Slots<Data, Result> {
       preparesJobs(store.format) || store.format.steps.prepares ? this.#waitingReads() : undefined
   }
 
-  get running(): number {
-    return this.#runs.size
-  }
-
   get isHeld(): boolean {
     return this.isPaused || this.concurrency === 0 || this.suspects.hasAlone
   }
@@ -276,7 +272,6 @@ export class Slots<Data, Result> {
 
   readonly #onEnd = (run: JobRun<Data, Result>): void => {
     this.#runs.delete(run)
-    this.#context.worker.onJobEnded()
     this.#onChange()
     if (run.leftovers.length === 0) return
     this.#blocked += 1

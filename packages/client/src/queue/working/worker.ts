@@ -26,7 +26,7 @@ import {
   whenClosed,
   whenLoaded,
 } from '../definitions/definitions.ts'
-import { hasCode, needsStore } from '../errors/errors.ts'
+import { hasCode } from '../errors/errors.ts'
 import { asError } from '../errors/thrown.ts'
 import { checkLabel, checkNames } from '../options/options.ts'
 import {
@@ -58,7 +58,6 @@ type Listener<Data, Result, E extends keyof WorkerEvents> = (
 
 /** The symbols that name the `Worker` methods that are internal to this package. */
 export const start = Symbol('start')
-export const moveTo = Symbol('moveTo')
 export const destroy = Symbol('destroy')
 export const hasUnconfirmedResults = Symbol('hasUnconfirmedResults')
 
@@ -76,9 +75,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   readonly #core: ClientCore
   readonly #queueName: string
   readonly #parts: WorkerParts<Data, Result>
-  #source: JobSource
-  /** After an upgrade of the queue: the source whose running jobs are still to finish. */
-  #retired: JobSource | undefined
+  readonly #source: JobSource
   readonly #threads: ThreadPool | undefined
   readonly #events: EventHub<WorkerEvents<Data, Result>>
   /**
@@ -92,7 +89,6 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   #loading: Promise<void> | undefined
   #concurrency: number
   #isPaused = false
-  #onMoved: (() => void) | undefined
   #isClosing = false
   #abortAtMs = Number.POSITIVE_INFINITY
   #abortTimer: Timer | undefined
@@ -125,7 +121,6 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
         ? undefined
         : new ThreadPool(handler, core.env.clock, onError, options[threadLink])
     const runner: Runner<Data, Result> = run => {
-      if (run.job.queueName === undefined) completeLegacyJob(run.job, context)
       if (threads) return threads.run(run as JobRun<unknown, unknown>) as Promise<Result>
       run.started()
       return run.call(handler as JobHandler<Data, Result>)
@@ -136,7 +131,6 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     this.#queueName = queueName
     const events = new EventHub<WorkerEvents<Data, Result>>(core.env.log)
     this.#events = events
-    const onJobEnded = (): void => this.#shareSlots()
     const onReady = this.#ready.resolve
     this.#parts = {
       name,
@@ -151,7 +145,6 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       warnings: new JobWarnings(core, queueName, () => !!this.#listeners.get('failed')?.size),
       onError,
       onReady,
-      onJobEnded,
     }
     this.#source = backend.source(this.#parts)
     this.#ready.promise.catch(() => undefined) // `#fail` reports the error.
@@ -165,7 +158,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
 
   set concurrency(concurrency: number) {
     this.#concurrency = this.#checked(concurrency)
-    this.#shareSlots()
+    if (!this.#isClosing) this.#source.setConcurrency(this.#concurrency)
   }
 
   /** True between `pause` and `resume`. */
@@ -230,13 +223,11 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     if (abortAtMs < this.#abortAtMs) {
       this.#abortAtMs = abortAtMs
       this.#abortTimer?.cancel()
-      this.#abortTimer = clock.setTimer(timeoutMs, () => {
-        for (const source of this.#sources) source.abortAll()
-      })
+      this.#abortTimer = clock.setTimer(timeoutMs, () => this.#source.abortAll())
     }
     this.#isClosing = true
     const closeMs = Math.min(timeoutMs + releaseMs, maxTimerMs)
-    await Promise.all(this.#sources.map(source => source.close(closeMs)))
+    await this.#source.close(closeMs)
     await this.#shutDown()
   }
 
@@ -249,31 +240,14 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     try {
       this.#loading = this.#threads?.start()
       await this.#loading
-      for (let source: JobSource | undefined; source !== this.#source && !this.#isClosing; ) {
-        source = this.#source
-        this.#shareSlots()
-        const moved = Promise.withResolvers<void>()
-        this.#onMoved = moved.resolve
-        await Promise.race([source.run(), moved.promise])
+      if (!this.#isClosing) {
+        this.#source.setConcurrency(this.#concurrency)
+        await this.#source.run()
       }
     } catch (error) {
       if (!this.#isClosing && !this.#core.scope.signal.aborted) this.#fail(asError(error))
     }
     await this.close()
-  }
-
-  /** @private Takes new jobs from another backend. The running jobs finish on the old one. */
-  [moveTo](backend: Backend<Data, Result>): void {
-    if (this.#isClosing) return
-    const retired = this.#source
-    this.#retired = retired
-    this.#source = backend.source(this.#parts)
-    this.#source.setPaused(this.#isPaused)
-    this.#onMoved?.()
-    void retired.close(maxTimerMs).finally(() => {
-      this.#retired = undefined
-      this.#shareSlots()
-    })
   }
 
   /** @private Declares the names of the jobs that its handler does not release. Call it at once. */
@@ -317,21 +291,12 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   /** @private Stops at once, without waiting for brokers. */
   async [destroy](): Promise<void> {
     this.#isClosing = true
-    await Promise.all(this.#sources.map(source => source.destroy()))
+    await this.#source.destroy()
   }
 
   /** @private */
   [hasUnconfirmedResults](): boolean {
     return this.#source.hasUnconfirmedResults === true
-  }
-
-  get #sources(): JobSource[] {
-    return this.#retired === undefined ? [this.#source] : [this.#retired, this.#source]
-  }
-
-  #shareSlots(): void {
-    if (this.#isClosing) return
-    this.#source.setConcurrency(Math.max(0, this.#concurrency - (this.#retired?.running ?? 0)))
   }
 
   readonly #shutDown = once(async () => {
@@ -362,12 +327,4 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     checkInteger('concurrency', concurrency, 1, this.#threads ? maxThreads : maxConcurrency)
     return concurrency
   }
-}
-
-/** A share group does not tell a worker the limit of its deliveries. */
-function completeLegacyJob(job: object, context: QueueContext): void {
-  const get = (): never => {
-    throw needsStore(context, 'job.isLastAttempt')
-  }
-  Object.defineProperty(Object.assign(job, { queueName: context.name }), 'isLastAttempt', { get })
 }

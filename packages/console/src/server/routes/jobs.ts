@@ -98,8 +98,8 @@ const groupBody = z.strictObject({
 export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
   .get('/jobs', async c => {
     const query = queueQueryOf(c, { id })
-    const found = await acrossQueues<FoundJob>(c, async ({ core, topic, isStore }) => {
-      if (!isStore) return { items: [], problem: 'only a job store can look up a job by its id' }
+    const found = await acrossQueues<FoundJob>(c, async ({ core, topic, onKafka }) => {
+      if (onKafka) return { items: [], problem: 'Apache Kafka cannot look up a job by its id' }
       const { job } = (await findStoredJob(core, topic, query.id, [])) ?? {}
       return {
         items: job ? [{ id: job.id, name: job.name, state: job.state, addedAt: job.addedAt }] : [],

@@ -17,7 +17,7 @@ export const queueStatisticsRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>().ge
   async c => {
     const { span } = queryOf(c, query)
     const queue = await QueueInspector.open(withShortTimeout(c.var.context.core), queueNameIn(c))
-    const statistics = queue.isStore ? await readStatistics(queue.core, queue.topic, span) : null
+    const statistics = queue.onKafka ? null : await readStatistics(queue.core, queue.topic, span)
     return c.json({ statistics } satisfies StatisticsResponse)
   },
 )

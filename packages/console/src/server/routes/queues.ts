@@ -62,13 +62,12 @@ export const queueRoutes = new Hono<ConsoleEnv>()
       orError(queue.settings()),
       readSubscription(context.core, name),
     ])
-    const store = queue.isStore ? storeStateOf(state) : undefined
+    const store = queue.onKafka ? undefined : storeStateOf(state)
     const summary = { ...summaryOf(name, state), store, subscription }
     const detail: QueueDetail = KafkaError.is(settings)
       ? { ...summary, settings: null, error: summary.error ?? settings.message }
       : { ...summary, settings }
-    const lastFailure =
-      summary.counts && (await readLastFailure(queue, summary.counts).catch(ignoreKafkaError))
+    const lastFailure = summary.counts && (await readLastFailure(queue).catch(ignoreKafkaError))
     return c.json({ ...detail, lastFailure: lastFailure ?? undefined } satisfies QueueDetail)
   })
   .get('/queues/:name/jobs', async c => {

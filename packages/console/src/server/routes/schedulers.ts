@@ -74,8 +74,7 @@ async function matching(
   return { items: found.map(each => ({ ...schedulerOf(each), kind })), problem }
 }
 
-async function kindOf({ core, topic, isStore }: QueueInspector): Promise<QueueKind> {
-  if (!isStore) return 'legacy'
+async function kindOf({ core, topic }: QueueInspector): Promise<QueueKind> {
   const { isBullmq } = await describeJobs(core, { topic, partition: 0 }, { op: 'summary' })
   return isBullmq ? 'bullmq' : 'store'
 }

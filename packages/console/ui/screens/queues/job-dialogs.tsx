@@ -35,9 +35,8 @@ export function CancelDialog(
   const [children, setChildren] = useState(false)
   const cancel = async (): Promise<string> => {
     const body: CancelRequest = { ids: [job.id], children: children || undefined }
-    const { results } = await change<CancelResponse>('POST', queueUrl(queue, '/cancel'), body)
+    await change<CancelResponse>('POST', queueUrl(queue, '/cancel'), body)
     if (isStore) return 'Cancelled the job, unless it had finished'
-    if (results[0]?.result === 'removed') return 'Removed the job'
     return 'Requested the cancellation. The job is listed until a worker drops it.'
   }
   return (

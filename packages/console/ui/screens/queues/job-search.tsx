@@ -1,5 +1,5 @@
 // Lists jobs page by page, by state, name, tenant, error and text, with the actions on all of them
-// or on those selected. Of a queue without a job store it lists the dead jobs.
+// or on those selected. Of a queue on Apache Kafka it lists the dead jobs.
 
 import { useEffect, useState } from 'preact/hooks'
 import type { BulkAction } from '../../../src/api/bulk-jobs.ts'

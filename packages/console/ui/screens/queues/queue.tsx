@@ -27,7 +27,12 @@ import { SubscriptionNotices } from './subscription.tsx'
 import { PassedOverEvents, ReplayButton } from './subscription-changes.tsx'
 
 const commonTabs = { schedulers: 'Schedulers', workers: 'Workers', settings: 'Settings' }
-const shareTabs = { waiting: 'Waiting and active', delayed: 'Delayed', dead: 'Dead', ...commonTabs }
+const kafkaTabs = {
+  waiting: 'Waiting and active',
+  dead: 'Dead',
+  workers: 'Workers',
+  settings: 'Settings',
+}
 const bullmqTabs = { jobs: 'Jobs', charts: 'Charts', ...commonTabs }
 const storeTabs = { jobs: 'Jobs', charts: 'Charts', groups: 'Tenants', ...commonTabs }
 const stateTabs = { jobs: 'Jobs', charts: 'Charts', groups: 'Keys', state: 'State', ...commonTabs }
@@ -52,7 +57,7 @@ export function QueueScreen({ name }: { name: string }) {
             {queue.subscription && <PassedOverEvents {...queue.subscription} />}
             <Summary queue={queue} />
             <ExplainPanel kind="queue" name={name} />
-            {queue.store === undefined ? <ShareTabs queue={queue} /> : <StoreTabs queue={queue} />}
+            {queue.store === undefined ? <KafkaTabs queue={queue} /> : <StoreTabs queue={queue} />}
           </>
         )}
       </Loaded>
@@ -92,15 +97,15 @@ function StoreTabs({ queue }: { queue: QueueDetail }) {
   )
 }
 
-function ShareTabs({ queue }: { queue: QueueDetail }) {
+/** A queue on Apache Kafka has no job store. */
+function KafkaTabs({ queue }: { queue: QueueDetail }) {
   const { name } = queue
-  const tab = tabOf(useRoute(), shareTabs)
+  const tab = tabOf(useRoute(), kafkaTabs)
   return (
     <>
-      <Tabs tabs={shareTabs} />
-      {(tab === 'waiting' || tab === 'delayed') && <Jobs key={tab} queue={name} state={tab} />}
+      <Tabs tabs={kafkaTabs} />
+      {tab === 'waiting' && <Jobs queue={name} />}
       {tab === 'dead' && <JobSearch queue={queue} />}
-      {tab === 'schedulers' && <Schedulers queue={name} kind="legacy" />}
       {tab === 'workers' && (
         <Members groupId={name} label="Workers">
           {noWorkersHint}

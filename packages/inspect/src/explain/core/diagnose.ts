@@ -31,7 +31,7 @@ import {
   underMinIsr,
   underReplicated,
 } from './replica-findings.ts'
-import { failingJobs, overdueJobs, rateLimit, stalledShareGroup } from './share-findings.ts'
+import { failingJobs, stalledShareGroup } from './share-findings.ts'
 import { healthyStoreEvidence, storeFindings } from './store-findings.ts'
 import { countOf } from './store-measures.ts'
 import {
@@ -89,7 +89,6 @@ export function diagnose(observed: Observations): Explanation {
     tooFewReplicas(observed),
     offsetOutOfRange(observed),
     openTransaction(observed),
-    overdueJobs(observed),
     noCommittedOffset(observed),
     ...progressFindings(observed),
     ...readerFindings(readers),
@@ -137,7 +136,7 @@ function throughputFindings(observed: Observations): (Finding | undefined)[] {
     each => waitsForTransaction(each) || (!isShare && isOutOfRange(each)),
   )
   const rest = without(observed, explained)
-  const limit = rateLimit(rest) ?? quotaReached(rest)
+  const limit = quotaReached(rest)
   const isLimited = limit !== undefined && (limit.severity === 'problem' || kind === 'queue')
   if (isShare) {
     const failing = failingJobs(observed)

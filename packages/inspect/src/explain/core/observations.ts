@@ -171,10 +171,9 @@ export interface Quota {
   readonly bytesPerSecond: number
 }
 
+/** A queue on Apache Kafka. */
 export interface ObservedQueue {
-  readonly limiter: { readonly max: number; readonly duration: number } | undefined
-  readonly isOrdered: boolean
-  /** The number of dead letters that have been neither redriven (requeued) nor removed. */
+  /** The number of dead letters that have not been removed. */
   readonly dead: number | undefined
   /**
    * The number of dead letters written during the observation window. `lastDead` is the most recent
@@ -182,8 +181,6 @@ export interface ObservedQueue {
    */
   readonly newlyDead: number
   readonly lastDead?: { readonly id: string; readonly error: string } | undefined
-  /** The delayed jobs that are due first. */
-  readonly delayed: readonly DelayedJob[]
 }
 
 export interface DelayedJob {
@@ -201,7 +198,7 @@ export interface ObservedStore {
   /** Undefined if the settings could not be read. */
   readonly limits?:
     | {
-        readonly limiter: ObservedQueue['limiter'] | false
+        readonly limiter: { readonly max: number; readonly duration: number } | false | undefined
         readonly concurrency?: number | false | undefined
         readonly ordered: boolean
       }

@@ -137,13 +137,8 @@ function lowestLagPerHalf(partition: ObservedPartition): [number, number] {
   return [Math.min(...lags.slice(0, half)), Math.min(...lags.slice(-half))]
 }
 
-function addCapacityAdvice({ kind, group, queue, partitions }: Observations): string {
-  if (kind === 'queue') {
-    const keys = queue?.isOrdered
-      ? ' The queue is ordered, so jobs with the same key still run one at a time.'
-      : ''
-    return `Add workers, raise their \`concurrency\`, or make the handler faster.${keys}`
-  }
+function addCapacityAdvice({ kind, group, partitions }: Observations): string {
+  if (kind === 'queue') return 'Add workers, raise their `concurrency`, or make the handler faster.'
   const members = group === undefined ? 0 : last(group.samples).members.length
   if (group?.type === 'share' || members < partitions.length) {
     return 'Add consumers, or make the handler faster.'

@@ -1,5 +1,5 @@
-// Detects failing, stalled and delayed records in a share group for `klamm explain`. The checks
-// also cover job queues, because the workers of a queue form a share group.
+// Detects failing and stalled records in a share group for `klamm explain`. The checks
+// also cover queues on Apache Kafka, whose workers form a share group.
 
 import { type Failures, failuresOf } from '../../state/core/failures.ts'
 import type { Finding } from './explanation.ts'
@@ -42,25 +42,19 @@ export function failingJobs(observed: Observations): Finding | undefined {
   const { queue, partitions, windowMs, name, nowMs } = observed
   const { record, member } = nounsOf(observed)
   const retrying = partitions.filter(isRetrying)
-  const postponed = queue?.delayed.filter(({ attemptsMade }) => attemptsMade > 0) ?? []
   const newlyDead = queue?.newlyDead ?? 0
   const failures = failuresOf(partitions.flatMap(each => progressOf(each).at(-1)?.outcomes ?? []))
   const isSeries = failures.inARow >= minFailuresInARow
   const isRecent = nowMs - (failures.last?.timeMs ?? 0) < recentFailureMs
-  const isPending =
-    sum(partitions, lagOf) > 0 ||
-    Boolean(queue?.delayed.length) ||
-    (isRecent && Boolean(queue?.dead))
-  if (retrying.length + postponed.length + newlyDead === 0 && !(isSeries && isPending))
-    return undefined
-  const succeeded = succeededOf(observed, newlyDead + postponed.length)
+  const isPending = sum(partitions, lagOf) > 0 || (isRecent && Boolean(queue?.dead))
+  if (retrying.length + newlyDead === 0 && !(isSeries && isPending)) return undefined
+  const succeeded = succeededOf(observed, newlyDead)
   const isAllFailing = succeeded === 0 && (isSeries || !failures.hasSucceeded)
   const subject = subjectText(observed)
   const lastDead = queue?.lastDead
   const error = lastDead ? ` The last one, ${lastDead.id}, failed with: ${lastDead.error}` : ''
   const dead = `${counted(newlyDead, 'job')} became ${newlyDead === 1 ? 'a dead letter' : 'dead letters'} in ${durationText(windowMs)}.${error}`
-  const order = queue?.isOrdered && retrying.length > 0
-  const redrive = ` \`klamm queue peek ${name} --state dead\` shows the dead letters; after a fix, \`klamm queue redrive ${name} --all\` runs them again.`
+  const peek = ` \`klamm queue peek ${name} --state dead\` shows the dead letters.`
   const some =
     retrying.length > 0
       ? `At least one ${record} of ${subject} keeps failing.`
@@ -79,15 +73,8 @@ export function failingJobs(observed: Observations): Finding | undefined {
         const most = Math.max(...statesOf(each).map(({ backingOff }) => backingOff))
         return `In ${partitionText(each)} the ${record} at offset ${first(progressOf(each)).position} stayed unacknowledged, and up to ${counted(most, record)} waited for a retry.`
       }),
-      ...sentences(postponed, ({ id, attemptsMade, error }) => {
-        const failed = counted(attemptsMade, 'failed attempt')
-        return `Job ${id} is waiting for a retry after ${failed}${error === undefined ? '.' : `: ${error}`}`
-      }),
-      ...(order
-        ? ['The queue is ordered, so a failing job holds up all later jobs with its key.']
-        : []),
     ],
-    nextStep: `Look for the cause in the ${member}s' logs${queue ? ' or `failed` events' : ''}.${queue?.dead ? redrive : ''}`,
+    nextStep: `Look for the cause in the ${member}s' logs${queue ? ' or `failed` events' : ''}.${queue?.dead ? peek : ''}`,
   }
 }
 
@@ -113,31 +100,6 @@ function succeededOf({ partitions }: Observations, moved: number): number {
     )
   })
   return Number.isNaN(accepted) ? Math.max(0, sum(partitions, consumed) - moved) : accepted
-}
-
-export function rateLimit(observed: Observations): Finding | undefined {
-  const { queue, partitions, windowMs } = observed
-  if (queue?.limiter === undefined) return undefined
-  const { max, duration } = queue.limiter
-  const finished = sum(partitions, consumed)
-  const allowed = Math.floor(windowMs / duration) * max
-  if (finished >= sum(partitions, backlogOf)) return undefined
-  // `allowed` is the number of jobs that the rate limit permits in the observed time, counting
-  // whole periods only. So a per-minute limit that is observed for 10 s gives 0, and comparing
-  // `finished` with 0 proves nothing. In that case, report the rate limit if the workers are idle
-  // although jobs are waiting.
-  const isIdle = sum(partitions, each => statesOf(each).at(-1)?.active ?? 0) === 0
-  if (allowed > 0 ? finished < 0.8 * allowed : !isIdle) return undefined
-  return {
-    code: 'quota',
-    severity: 'warning',
-    summary: `Jobs of ${subjectText(observed)} are ${allowed > 0 ? '' : 'probably '}delayed by its rate limit of ${counted(max, 'job')} in ${durationText(duration)}.`,
-    evidence: [
-      `${counted(finished, 'job')} finished in ${durationText(windowMs)}, and ${numberText(sum(partitions, lagOf))} are left.`,
-    ],
-    nextStep:
-      'If the limit is not intended, raise the `limiter` option of the queue. More workers do not help.',
-  }
 }
 
 /**
@@ -172,24 +134,6 @@ export function stalledShareGroup(observed: Observations): Finding | undefined {
     nextStep: isIdle
       ? `Check whether the ${member}s are paused, blocked, or have crashed: a crashed one is listed until its session times out.`
       : slow,
-  }
-}
-
-export function overdueJobs(observed: Observations): Finding | undefined {
-  const { queue, nowMs, name } = observed
-  const overdue = queue?.delayed.filter(({ runAt }) => nowMs - runAt >= overdueMs) ?? []
-  if (overdue.length === 0) return undefined
-  return {
-    code: 'stalled',
-    severity: 'problem',
-    summary: `Delayed jobs of ${subjectText(observed)} are overdue: the broker has not moved them into the queue.`,
-    evidence: sentences(
-      overdue,
-      ({ id, runAt }) => `Job ${id} was due ${durationText(nowMs - runAt)} ago.`,
-    ),
-    nextStep:
-      `To see why a job is blocked, read the log file of the leader of topic ${name}.later. ` +
-      "Also check that the leader's clock agrees with the clock of this host.",
   }
 }
 

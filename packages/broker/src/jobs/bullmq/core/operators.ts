@@ -29,6 +29,8 @@ const unsupported: readonly JobOperation['op'][] = [
   'pauseScheduler',
   'runScheduler',
   'importDead',
+  'importEnded',
+  'endMigration',
   'subscribe',
   'signal',
   'replace',

@@ -35,9 +35,6 @@ export interface ForwardedEvent {
   readonly claim?: string | undefined
 }
 
-/** Names the attempt of a delivered job. A report that repeats it applies to no other attempt. */
-export const claimHeader = 'klamm.claim'
-
 export function claimText({ address }: Store, [number, start]: Claim): string {
   return `${address.partition}-${number}-${start}`
 }

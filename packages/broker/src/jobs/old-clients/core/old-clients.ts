@@ -5,7 +5,6 @@ import type { OldClients } from '../../state/adapters.ts'
 import type { Store } from '../../state/store.ts'
 import { arriving } from './arrivals.ts'
 import { isCancelled, rememberCancellation, tellShareWorker } from './cancellations.ts'
-import { importDead } from './dead-letters.ts'
 import { writeEvent, writeMissedEvents } from './events.ts'
 import { applyForwarded, type Forwarded } from './forwarded.ts'
 
@@ -28,5 +27,4 @@ export const oldClients: OldClients<Store> = {
   upkeep: writeMissedEvents,
   applyForwarded: (store, { source, message }) =>
     applyForwarded(store, source, JSON.parse(message) as Forwarded),
-  importDead,
 }

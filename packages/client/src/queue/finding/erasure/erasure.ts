@@ -7,7 +7,7 @@ import { jobLimits } from '@klamm/protocol/jobs'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { listOffsets } from '../../../admin/topic-offsets.ts'
 import { KafkaError } from '../../../errors.ts'
-import { describeSchedule } from '../../cluster/describe-schedule.ts'
+import { describeSchedule } from '../../cluster/schedule-topic.ts'
 import { statesOf } from '../../cluster/stored-queue.ts'
 import { hasCode, isDenied } from '../../errors/errors.ts'
 import { randomId } from '../../payloads/records.ts'
@@ -200,7 +200,7 @@ export class Erasure {
     const { later, high, low, normal } = context.topics
     const [end = 0] = await this.#offsets(later)
     for (;;) {
-      const { firstMoveOffset, count, cronCount } = await describeSchedule(context, 'waiting', {})
+      const { firstMoveOffset, count, cronCount } = await describeSchedule(context, 'waiting')
       if (count === cronCount && (firstMoveOffset < 0 || firstMoveOffset > end)) break
       await this.#call.wait([`due jobs are on their way from ${later}`])
     }
