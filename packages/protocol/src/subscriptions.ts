@@ -133,8 +133,8 @@ export const subscriptionNoticeMs: number = 7 * 86_400_000
 
 export interface SubscriptionSummary extends TopicPosition {
   readonly notices: SubscriptionNotices
-  /** The highest in its jobs' ids; see `eventJobId`. Missing before 0.7.0. */
-  readonly generation?: number | undefined
+  /** The highest in its jobs' ids; see `eventJobId`. */
+  readonly generation: number
   /** The number of unfinished jobs from each partition. */
   readonly unfinished: readonly number[]
   /** The events that become jobs. Missing if all do. */

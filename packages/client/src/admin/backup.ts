@@ -51,7 +51,7 @@ export async function describeBackup(
       return descriptionOf(await core.brokers.request('any', Backup, body, sent), name)
     })
   } catch (error) {
-    // Apache Kafka, or a release without backups.
+    // Apache Kafka.
     const unsupported = ['ERR_UNSUPPORTED_VERSION', 'UNSUPPORTED_VERSION']
     if (KafkaError.is(error) && unsupported.includes(error.code)) return undefined
     throw error

@@ -223,10 +223,10 @@ export class Link {
     const options = { isBullmq: true }
     const found = await locate(core, klammNameOf(qualifiedName), options).catch(
       (error: unknown) => {
-        throw hasCode(error, 'ERR_UNSUPPORTED_VERSION') ? noStores(error) : error
+        throw hasCode(error, 'ERR_UNSUPPORTED_VERSION') ? needsKlamm(error) : error
       },
     )
-    if (!found.level.has('stores')) throw noStores()
+    if (!found.isKlamm) throw needsKlamm()
     const context = { ...found, openCore }
     core.metadata.invalidate(context.topics.normal)
     await setUp(context, options)
@@ -274,9 +274,8 @@ export class Link {
   }
 }
 
-function noStores(cause?: unknown): KafkaError {
-  const message =
-    'BullMQ needs a Klamm cluster with job stores (klamm.version 4); ' +
-    'on Klamm, update all brokers to 0.3.0 or newer, then run klamm cluster upgrade'
+function needsKlamm(cause?: unknown): KafkaError {
+  const reason = KafkaError.is(cause) ? cause.message : 'the brokers are Apache Kafka'
+  const message = `BullMQ needs a Klamm cluster with job stores: ${reason}`
   return new KafkaError('ERR_UNSUPPORTED_VERSION', message, { cause })
 }

@@ -68,7 +68,7 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
     this.operations = operations
     this.adder = new JobAdder(store, opened.order)
     this.reader = new JobReader(store)
-    this.control = new JobControl(store, this.reader, this.adder)
+    this.control = new JobControl(store, this.adder)
     this.groups = new Groups(leaders, operations)
     this.states = new StateReader(store)
     this.deadLetters = {
@@ -104,7 +104,7 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
   async erase(target: EraseTarget, options: EraseOptions): Promise<EraseResult> {
     using call = new EraseCall(this.#store, target, options)
     await this.adder.sent()
-    return await call.run(isRecorded => new Erasure(call, this.#store, call.erased).run(isRecorded))
+    return await call.run(() => new Erasure(call, this.#store, call.erased).run())
   }
 
   wait(job: Omit<StoreReceipt, 'duplicate'>, options: Wait): Promise<Result> {
@@ -121,7 +121,7 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
   }
 
   removeScheduler(id: string, force?: boolean): Promise<boolean> {
-    return removeScheduler(this.#store, id, { force })
+    return removeScheduler(this.#store, id, force)
   }
 
   pauseScheduler(id: string, isPaused: boolean): Promise<boolean> {

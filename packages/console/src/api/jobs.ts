@@ -19,7 +19,7 @@ export interface JobPage {
 
 export interface ListedJob {
   readonly id: string
-  /** In a listing. Unlike the id, it names one job. Missing below `klamm.version` 5. */
+  /** In a listing. Unlike the id, it names one job. */
   readonly ref?: string | undefined
   readonly name: string
   readonly state: StoredJobState

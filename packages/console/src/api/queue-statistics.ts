@@ -4,7 +4,7 @@ import type { JobFigures, QueueStatistics } from '@klamm/inspect/state/core/stat
 
 /** GET /api/v1/queues/:name/statistics?span= . `span` is `hour` (the default), `day` or `week`. */
 export interface StatisticsResponse {
-  /** Null unless the queue is a job store, and the cluster has reached `klamm.version` 5. */
+  /** Null unless the queue is a job store. */
   readonly statistics: QueueStatistics | null
 }
 

@@ -27,9 +27,8 @@ export async function outputOf(queue: OpenQueue, id: string): Promise<JobOutput>
       isTruncated ||= value.isTruncated
     }
   } catch (error) {
-    // Before klamm.version 5 no job has output, and a job may have been removed meanwhile.
-    const codes = ['ERR_UNSUPPORTED_VERSION', 'ERR_JOB_NOT_FOUND']
-    if (!(KafkaError.is(error) && codes.includes(error.code))) throw error
+    // The job may have been removed meanwhile.
+    if (!(KafkaError.is(error) && error.code === 'ERR_JOB_NOT_FOUND')) throw error
   }
   return { parts: [...parts.values()], isTruncated }
 }

@@ -27,7 +27,7 @@ export async function jobsOfEvent(
   const at = { topic, partition: 0 }
   const own = !onKafka && (await describeJobs(core, at, { op: 'summary' })).subscription
   if (!own) return { items: [] }
-  const { generation = maxGenerations - 1, offsets } = own
+  const { generation, offsets } = own
   const length = Math.min(generation + 1, maxGenerations)
   const ids = Array.from({ length }, (_, i) => events.eventJobId(position, generation - i))
   const found = await describeJobs(core, at, { op: 'find', ids, parts: ['data'] })
@@ -42,7 +42,7 @@ export async function jobsOfEvent(
 /** Another record has had the same offset if the topic was truncated or created again. */
 function isJobOf(job: DescribedJob, position: events.EventPosition, record: StoredRecord): boolean {
   const stored = job.payload?.headers?.findLast(([key]) => key === events.eventIdHeader)?.[1]
-  // Brokers of 0.6.0 have stored no id.
+  // Stored jobs may lack the header.
   if (!stored) return true
   const given = headerText(record.headers, events.eventIdHeader)?.split(';topic=')[0]
   const token = headerText(record.headers, events.onceHeader)?.split(' ')[0]
@@ -86,7 +86,5 @@ export async function jobsAddedBy(
     const note = 'It has not reached its queue yet, or has left the history.'
     return { ...link, ...(found ? linkOf(found.job) : { note }) }
   })
-  if (!KafkaError.is(own)) return { items }
-  const isTooOld = own.code === 'INVALID_REQUEST'
-  return { items, problem: isTooOld ? 'that needs brokers of Klamm 0.7.0 or newer' : own.message }
+  return KafkaError.is(own) ? { items, problem: own.message } : { items }
 }

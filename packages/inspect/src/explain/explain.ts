@@ -90,8 +90,8 @@ async function observe(
   const onKafka = inspector?.onKafka
   if (inspector !== undefined && onKafka === undefined)
     return await observeStoreQueue(observer, { ...plan, queue: inspector })
-  const [level, all, deadBefore] = await Promise.all([
-    klammLevel(observer),
+  const [isKlamm, all, deadBefore] = await Promise.all([
+    isKlammCluster(observer),
     readReplicas(observer, subject.topics, essential),
     onKafka && observer.check('dead letters', () => onKafka.deadLetterEnd()),
   ])
@@ -103,20 +103,20 @@ async function observe(
   const samples =
     subject.group === undefined && led.length === 0
       ? { windowMs: 0, group: undefined, partitions: [] }
-      : await sample(observer, { subject, partitions: led, windowMs, countsRecords: level >= 3 })
+      : await sample(observer, { subject, partitions: led, windowMs, countsRecords: isKlamm })
   const [probed, replicas, disks, quotas, queue, roles, stores] = await Promise.all([
     probe(observer, samples.partitions),
     currentReplicas(
       observer,
       subject,
       kind === 'topic' ? undefined : name,
-      level > 0 && samples.group?.type === 'share',
+      isKlamm && samples.group?.type === 'share',
     ),
-    readDisks(observer, all, level > 0),
+    readDisks(observer, all, isKlamm),
     readQuotas(observer, kind),
     onKafka && observeDeadLetters(observer, onKafka, deadBefore),
-    level > 0 ? readBrokerRoles(observer) : undefined,
-    level >= 4 && inspector === undefined ? storesAmong(observer.core, subject.topics) : undefined,
+    isKlamm ? readBrokerRoles(observer) : undefined,
+    isKlamm && inspector === undefined ? storesAmong(observer.core, subject.topics) : undefined,
   ])
   const partitions = probed.map(each => {
     const { high, logStart } = last(each.samples)
@@ -181,12 +181,11 @@ async function observeStoreQueue(
   }
 }
 
-/** The level of the `klamm.version` feature; 0 on Apache Kafka. */
-async function klammLevel(observer: Observer): Promise<number> {
+async function isKlammCluster(observer: Observer): Promise<boolean> {
   const features = await observer.check('the features of the cluster', () =>
     observer.admin.describeFeatures(),
   )
-  return features?.find(({ name }) => name === 'klamm.version')?.level ?? 0
+  return features?.some(({ name }) => name === 'klamm.version') ?? false
 }
 
 async function currentReplicas(

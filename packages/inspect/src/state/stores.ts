@@ -56,19 +56,16 @@ export function readSummaries(core: ClientCore, topic: string): Promise<StoreSum
   return describeAllJobs(core, topic, { op: 'summary' })
 }
 
-/** Null until all brokers keep statistics. */
 export async function readStatistics(
   core: ClientCore,
   topic: string,
   span: StatisticsSpan,
-): Promise<QueueStatistics | null> {
-  const all = await orError(describeAllJobs(core, topic, { op: 'statistics', span }))
-  if (KafkaError.is(all)) {
-    // A broker before 0.4.0 does not know the query.
-    if (all.code === 'INVALID_REQUEST') return null
-    throw all
-  }
-  return all.every(each => each !== null) ? mergeStatistics(all, span) : null
+): Promise<QueueStatistics> {
+  const all = await describeAllJobs(core, topic, { op: 'statistics', span })
+  return mergeStatistics(
+    all.filter(each => each !== null),
+    span,
+  )
 }
 
 /** The job with this id that was added last, in any partition. */

@@ -4,7 +4,6 @@ import type { Kafka, Queue } from '@klamm/client'
 import { expect, test, vi } from 'vitest'
 import { InboxFeed } from '../../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { EarlyIds } from '../../../../packages/client/src/queue/adding/early-ids.ts'
-import { raiseLevel, startingAtLevel } from '../../jobs/first-level.ts'
 import { listAll, onStore } from '../world.ts'
 
 const hourMs = 3_600_000
@@ -79,21 +78,6 @@ test(
     expect(await queue.getJob('a')).toMatchObject({ state: 'waiting', data: 2 })
   }),
 )
-
-test.for([5, 6])('a window from klamm.version %i holds until its id is cancelled', async level => {
-  using _level = startingAtLevel(level)
-  await onStore(async (kafka, world) => {
-    const queue = await kafka.queue<number>('q')
-    const send = senderOf(kafka)
-    await send('a', 1)
-    await world.clock.sleep(1_000)
-    await raiseLevel(kafka, 7)
-    await world.clock.sleep(6_000)
-    expect(await send('a', 2)).toBe(false)
-    await queue.cancel('a')
-    expect(await send('a', 3)).toBe(true)
-  })()
-})
 
 test.for([1, 4])('a removal reaches an open transaction, with %i partitions', partitions =>
   onStore(async (kafka, world) => {

@@ -12,14 +12,16 @@ const raw = {
   deserialize: (bytes: Uint8Array) => Buffer.from(bytes),
 }
 
-/** Has the client send what it would to a broker of 0.3.0. */
+/** Has the client send all data inside the JSON. */
 function sendInline(): void {
   const { send } = Leaders.prototype
   const spy = vi.spyOn(Leaders.prototype, 'send')
   spy.mockImplementation(function (this: Leaders, api, partition, body, options) {
     const inline = (waitMs: number): string => {
       const content = body(waitMs)
-      return typeof content === 'string' ? content : content.inline()
+      if (typeof content === 'string') return content
+      const left = content.data.map(bytes => Buffer.from(bytes).toString('base64'))
+      return content.text.replaceAll('"data":true', () => `"data":"${left.shift()}"`)
     }
     return send.call(this, api, partition, inline, options)
   })

@@ -1,71 +1,40 @@
 // Finding and changing jobs by a filter, as the console and `klamm queue` do.
 
 import type { JobOptions, Kafka, Queue } from '@klamm/client'
-import { expect, test, vi } from 'vitest'
-import { Producer } from '../../../../packages/client/src/producer/producer.ts'
-import { selector } from '../../../../packages/client/src/queue/queue.ts'
+import { expect, test } from 'vitest'
 import { changeJobs, countJobs } from '../../../../packages/inspect/src/index.ts'
-import { startingAtLevel } from '../../jobs/first-level.ts'
 import { aborted, expectCounts, jobs, onStore } from '../world.ts'
 
 const hour = 3_600_000
-
-/** At the level at which the delayed jobs of transactions wait in the schedule topic. */
-function beforeInbox(body: Parameters<typeof onStore>[0]): () => Promise<void> {
-  return async () => {
-    using _level = startingAtLevel(5)
-    await onStore(body)()
-  }
-}
 
 async function addInTransaction(kafka: Kafka, queue: Queue, name: string, opts: JobOptions) {
   await using producer = kafka.producer({ transactionalId: name })
   await producer.transaction(transaction => queue.add(name, 1, { ...opts, transaction }))
 }
 
-async function change(queue: Queue, action: 'promote' | 'cancel' | 'remove', name?: string) {
+async function change(
+  queue: Queue,
+  action: 'promote' | 'cancel' | 'remove',
+  name?: string,
+  afterCount?: () => Promise<unknown>,
+) {
   const selection = { states: ['delayed'], name } as const
   const { snapshot, total } = await countJobs(queue, selection)
+  await afterCount?.()
   const { done, error } = await changeJobs(queue, action, { ...selection, snapshot })
   expect(error).toBeUndefined()
   return { total, done }
 }
 
-/** Holds the next write to the schedule topic back until `work` is done. */
-function beforeNextWrite(work: () => Promise<unknown>) {
-  const { enqueue } = Producer.prototype
-  return vi.spyOn(Producer.prototype, 'enqueue').mockImplementationOnce(async function (
-    this: Producer,
-    ...args
-  ) {
-    await work()
-    return await enqueue.apply(this, args)
-  })
-}
-
 test(
-  'the job of a transaction is promoted although another job has reserved its id',
-  beforeInbox(async (kafka, world) => {
-    const queue = await kafka.queue('q')
-    await queue.add('first', 1, { jobId: 'same', delay: hour })
-    await addInTransaction(kafka, queue, 'second', { jobId: 'same', delay: hour, dedupFor: 0 })
-    await expectCounts(world, queue, { delayed: 2 })
-    expect(await change(queue, 'promote', 'second')).toEqual({ total: 1, done: 1 })
-    await expectCounts(world, queue, { delayed: 1, waiting: 1 })
-    expect((await queue.getJobs({ state: 'waiting' })).jobs).toMatchObject([{ name: 'second' }])
-  }),
-)
-
-test(
-  'the job of a transaction that comes due while it is promoted runs once, and counts as skipped',
-  beforeInbox(async (kafka, world) => {
+  'the job of a transaction that comes due after its count runs once, and counts as skipped',
+  onStore(async (kafka, world) => {
     const queue = await kafka.queue('q')
     const runs: string[] = []
     queue.worker(({ name }) => void runs.push(name))
     await addInTransaction(kafka, queue, 'job', { delay: 60_000 })
     await expectCounts(world, queue, { delayed: 1 })
-    using _ = beforeNextWrite(() => world.clock.sleep(70_000))
-    const result = await change(queue, 'promote')
+    const result = await change(queue, 'promote', undefined, () => world.clock.sleep(70_000))
     await world.clock.sleep(5_000)
     expect([runs, result]).toEqual([['job'], { total: 1, done: 0 }])
   }),
@@ -74,13 +43,16 @@ test(
 test.for(['promote', 'cancel', 'remove'] as const)(
   '%s spares the job of a later transaction that has replaced the counted one',
   action =>
-    beforeInbox(async (kafka, world) => {
+    onStore(async (kafka, world) => {
       const queue = await kafka.queue('q')
       const options = { jobId: 'same', delay: hour, dedupFor: 0 }
       await addInTransaction(kafka, queue, 'first', options)
       await expectCounts(world, queue, { delayed: 1 })
-      using _ = beforeNextWrite(() => addInTransaction(kafka, queue, 'second', options))
-      expect(await change(queue, action)).toEqual({ total: 1, done: 0 })
+      const replace = async () => {
+        await addInTransaction(kafka, queue, 'second', options)
+        await world.clock.sleep(1_000)
+      }
+      expect(await change(queue, action, undefined, replace)).toEqual({ total: 1, done: 0 })
       await world.clock.sleep(5_000)
       expect((await queue.getJobs()).jobs).toMatchObject([{ name: 'second', state: 'delayed' }])
     })(),
@@ -136,38 +108,6 @@ test(
     succeeding.resolve()
     await world.clock.sleep(5_000)
     expect([await found('ECONNRESET'), await stack()]).toEqual([[], undefined])
-  }),
-)
-
-test(
-  'a count waits for an open transaction, and its change spares the jobs of a later one',
-  beforeInbox(async (kafka, world) => {
-    const queue = await kafka.queue('q')
-    const begin = async (name: string) => {
-      const transaction = await kafka.producer({ transactionalId: name }).beginTransaction()
-      await queue.add(name, 1, { delay: hour, transaction })
-      return transaction
-    }
-    const open = await begin('open')
-    await addInTransaction(kafka, queue, 'committed', { delay: hour })
-    await expectCounts(world, queue, { delayed: 1 })
-    const selection = { states: ['delayed'] } as const
-    await expect(countJobs(queue, selection)).rejects.toThrow(
-      'a transaction that adds delayed jobs',
-    )
-    const ticked = (await queue[selector]().list({ state: 'delayed', limit: 10 })).jobs
-    const refs = ticked.map(({ ref }) => `${ref}`)
-    expect((await countJobs(queue, { ...selection, refs })).total).toBe(1)
-    const counting = countJobs(queue, selection)
-    await world.clock.sleep(1_000)
-    const later = await begin('later')
-    await open.commit()
-    const { total, snapshot } = await counting
-    await later.commit()
-    await expectCounts(world, queue, { delayed: 3 })
-    const { done } = await changeJobs(queue, 'remove', { ...selection, snapshot })
-    expect([total, done]).toEqual([2, 2])
-    expect((await queue.getJobs()).jobs).toMatchObject([{ name: 'later' }])
   }),
 )
 

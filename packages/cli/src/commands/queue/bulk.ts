@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import { nodeClock } from '@klamm/base/node'
-import { type JobState, KafkaError } from '@klamm/client'
+import type { JobState } from '@klamm/client'
 import type { ChangeStep } from '@klamm/client/internal'
 import {
   changeJobs,
@@ -48,8 +48,6 @@ export interface BulkChange {
   readonly verb: string
   /** The field of the JSON output with the number of changed jobs. Default: `verb`. */
   readonly field?: string
-  /** Does the work below `klamm.version` 5, where jobs cannot be counted by a filter. */
-  readonly uncounted?: (queue: RawQueue) => Promise<number> | undefined
 }
 
 export const confirmation = 'confirm the deletion, which cannot be undone'
@@ -107,22 +105,15 @@ export function changeAll(command: Command, change: BulkChange): Promise<void> {
     }
     let count: JobCount
     let parts: readonly Selection[] = [selection]
-    try {
-      const isDestructive = action === 'remove' || action === 'cancel'
-      const byError = isDestructive && options.dryRun === true
-      const text = options.wideSearch ? undefined : options.search
-      if (text === undefined) count = await countFirst(queue, selection, byError)
-      else {
-        const { snapshot } = await countJobs(queue, selection, { mayContinue: () => false })
-        parts = await literalParts(queue, { ...selection, snapshot }, text)
-        count = await countParts(queue, parts, snapshot, byError)
-        printCount(queue, selection, count)
-      }
-    } catch (error) {
-      const isOld = KafkaError.is(error) && error.code === 'ERR_UNSUPPORTED_VERSION'
-      const done = isOld && !options.dryRun ? await change.uncounted?.(queue) : undefined
-      if (done === undefined) throw error
-      return report(done)
+    const isDestructive = action === 'remove' || action === 'cancel'
+    const byError = isDestructive && options.dryRun === true
+    const text = options.wideSearch ? undefined : options.search
+    if (text === undefined) count = await countFirst(queue, selection, byError)
+    else {
+      const { snapshot } = await countJobs(queue, selection, { mayContinue: () => false })
+      parts = await literalParts(queue, { ...selection, snapshot }, text)
+      count = await countParts(queue, parts, snapshot, byError)
+      printCount(queue, selection, count)
     }
     const { total } = count
     if (options.dryRun) return printPreview(globals, count)

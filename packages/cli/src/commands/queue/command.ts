@@ -18,10 +18,10 @@ import {
   requireYes,
   withBulkOptions,
 } from './bulk.ts'
-import { filterText, tenantOption } from './filters.ts'
+import { tenantOption } from './filters.ts'
 import { grantCommand } from './grant.ts'
 import { priority } from './job-arguments.ts'
-import { isBullmq, openQueue, type RawQueue, withQueue } from './open-queue.ts'
+import { isBullmq, openQueue, withQueue } from './open-queue.ts'
 import { type JobState, printJobs, printQueue, printQueues, printStacks } from './queue-output.ts'
 import { schedulerCommand, schedulersCommand } from './scheduler-commands.ts'
 import { alterCommand, settingsCommand } from './settings-commands.ts'
@@ -187,9 +187,7 @@ function deadLetterAction(method: 'redrive' | 'remove') {
     if (method === 'remove') requireYes(options)
     if (isBulk(ids, options)) {
       const action = method === 'redrive' ? 'retry' : method
-      const uncounted = (queue: RawQueue) =>
-        filterText(options) === '' ? queue.deadLetters[method]({ all: true }) : undefined
-      return changeAll(command, { action, states: ['dead'], verb, field, uncounted })
+      return changeAll(command, { action, states: ['dead'], verb, field })
     }
     return withQueue(command, async (queue, globals) => {
       const count = await queue.deadLetters[method]({ ids })

@@ -1,6 +1,6 @@
 // A search also finds a job by its tenant or key, and JSON with other indentation. A command that
 // changes jobs leaves those alone unless it has --wide-search. It picks the others from a listing,
-// which works with the brokers of every release, and for dead letters in a topic.
+// which also works for dead letters in a topic.
 
 import type { JobInfo } from '@klamm/client'
 import { selector } from '@klamm/client/internal'

@@ -1,7 +1,7 @@
 // The commands of `klamm queue` that need a job store: they find and change jobs and tenants.
 
 import { Buffer } from 'node:buffer'
-import type { DrainOptions, JobChanges, JobFilter, JobRetryOptions } from '@klamm/client'
+import type { JobChanges, JobFilter, JobRetryOptions } from '@klamm/client'
 import { readFlow, refusalText, searchJobs } from '@klamm/inspect'
 import { jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { Command, InvalidArgumentError, Option } from 'commander'
@@ -252,16 +252,12 @@ function drain(): Command {
     .argument('<queue>')
   return withBulkOptions(command, removable)
     .option('--yes', confirmation)
-    .action((_name: string, options: BulkOptions & { state?: DrainOptions['states'] }) => {
-      const { state: states, group, name, search, error } = options
+    .action((_name: string, options: BulkOptions) => {
       requireYes(options)
-      const uncounted = (queue: RawQueue) =>
-        (name ?? search ?? error) === undefined ? queue.drain({ states, group }) : undefined
       return changeAll(command, {
         action: 'remove',
         states: ['waiting', 'delayed'],
         verb: 'removed',
-        uncounted,
       })
     })
 }

@@ -2,7 +2,7 @@
 // group or key. A client leaves an intent in the partition that it will add the id to, and then
 // ends the id's intents in all others. So of two clients at most one can add its job, and neither
 // depends on the other (invariant JOB-10). The hold in the id's own partition makes them take
-// turns. Below `klamm.version` 5 it is all that they have.
+// turns.
 
 import { jobLimits } from '@klamm/protocol/jobs'
 import { hasCode } from '../errors/errors.ts'
@@ -34,17 +34,15 @@ export async function checkIds(
   given: ReadonlyMap<string, IdToCheck>,
   count: number,
 ): Promise<CheckedIds> {
-  const { context, leaders, operations } = store
+  const { leaders, operations } = store
   const token = randomId(leaders.core.env.random, 8)
-  const hold = (id: string, more?: Partial<IdToCheck>): Promise<boolean> =>
+  const hold = (id: string, more?: IdToCheck): Promise<boolean> =>
     operations.runPastLimit(leaders.partitionOf(id, count), { op: 'hold', id, token, ...more })
   // A hold that is not released expires.
   const release = (id: string): void => void hold(id).catch(() => {})
   const [intents, reserved] = [new Map<string, string>(), new Map<string, number>()]
   const announce = async ([id, check]: [string, IdToCheck]): Promise<boolean> => {
-    const { target } = check
-    if (!context.level.has('routing')) return await hold(id, { target })
-    const intend = operations.runPastLimit(target, { op: 'intend', id, token })
+    const intend = operations.runPastLimit(check.target, { op: 'intend', id, token })
     const [intent, isHeld] = await Promise.all([intend, hold(id, check)])
     if (isHeld) intents.set(id, intent)
     return isHeld
@@ -98,16 +96,15 @@ export type Replaced = Map<string, { readonly partition: number; readonly number
  * before the new ones are added, so that no two jobs replace each other.
  */
 export async function findReplaced(
-  { context, operations }: Store,
+  { operations }: Store,
   targets: ReadonlyMap<string, number>,
   count: number,
 ): Promise<Replaced> {
   const replaced: Replaced = new Map()
-  const orLatest = context.level.has('latestJobs') || undefined
   await inEach(count, async partition => {
     const others = [...targets.keys()].filter(id => targets.get(id) !== partition)
     const found = await ask(others, ids =>
-      operations.runPastLimit(partition, { op: 'unfinished', ids, orLatest }),
+      operations.runPastLimit(partition, { op: 'unfinished', ids, orLatest: true }),
     )
     for (const [id, number] of found) {
       replaced.set(id, [...(replaced.get(id) ?? []), { partition, number }])

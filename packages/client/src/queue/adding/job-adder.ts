@@ -16,7 +16,6 @@ import type { Preparing } from '../../serde/prepare.ts'
 import type { JobReceipt } from '../backend/backend.ts'
 import { type Limit, whenPrepared } from '../backend/preparing.ts'
 import { defaultDedupMs } from '../common/limits.ts'
-import { needsLevel, requireLevel } from '../errors/errors.ts'
 import type { QueueOrder } from '../options/settings.ts'
 import { warnOfSeconds } from '../options/unit-warnings.ts'
 import { encodedHeaders } from '../payloads/job-headers.ts'
@@ -92,7 +91,6 @@ export class JobAdder<Data> {
     const id = jobId ?? this.ids.next(nowMs, kind)
     const bytes = jobDataOf(this.#store.format.data.encodeToKeep(data, jobId ?? name))
     if (opts === noOptions && context.version === undefined) return { id, name, data: bytes }
-    if (debounce !== undefined) requireLevel(context, 'debounce', 'the option debounce')
     this.checkAllowed(opts)
     warnOfSeconds(context, 'runAt', opts.runAt)
     warnOfSeconds(context, 'dedupFor', opts.dedupFor)
@@ -162,12 +160,8 @@ export class JobAdder<Data> {
 
   /** Where a job goes that brokers will add. They correct a partition that is out of date. */
   placeOf(job: NewJob): Pick<FlowNode, 'topic' | 'partition' | 'partitions'> {
-    const { context, leaders } = this.#store
-    if (job.dedup !== undefined && !context.level.has('admission')) {
-      throw needsLevel('admission', 'a jobId in a flow, enqueue or step.invoke')
-    }
-    const partitions =
-      context.level.has('routing') && job.rules?.group !== undefined ? leaders.count : undefined
+    const { leaders } = this.#store
+    const partitions = job.rules?.group === undefined ? undefined : leaders.count
     return { topic: leaders.topic, partition: this.partitionOf(job), partitions }
   }
 

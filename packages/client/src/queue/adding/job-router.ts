@@ -208,9 +208,7 @@ export class JobRouter {
   }
 
   #needsKept({ once }: NewJob): boolean {
-    return (
-      once !== undefined && this.#keptIn !== this.#count && this.#store.context.level.has('routing')
-    )
+    return once !== undefined && this.#keptIn !== this.#count
   }
 
   /** A job that was cancelled in an outbox must not reach a new partition before that news. */
@@ -226,8 +224,7 @@ export class JobRouter {
   }
 
   #needsIdCheck({ dedup }: NewJob): boolean {
-    if (this.#count === 1 || dedup === undefined) return false
-    return dedup !== 0 || this.#store.context.level.has('routing')
+    return this.#count !== 1 && dedup !== undefined
   }
 
   async #check(calls: readonly Call[]): Promise<Checks> {
@@ -314,7 +311,8 @@ export class JobRouter {
                 op: 'replace',
                 id: job.id,
                 number,
-                at: this.#addedAt(job),
+                // For the job of an outbox, which a later one may have overtaken.
+                at: addedAtIn(job.headers),
               }),
         )
         void Promise.all(replacing)
@@ -337,8 +335,7 @@ export class JobRouter {
       const partitions = (job.dedup ?? job.rules?.group) === undefined ? undefined : this.#count
       const intent = job.dedup ? checks?.ids?.intents.get(id) : undefined
       // Without the hold, the id's reservation could end before the job arrives.
-      const isUnheld =
-        reserved !== undefined && intent === undefined && this.#store.context.level.has('routing')
+      const isUnheld = reserved !== undefined && intent === undefined
       if (partition !== own || isUnheld) outcomes.settle(index, false, undefined)
       else operations.enqueue(own, { op: 'add', job, partitions, intent }, outcomes, index)
     })
@@ -362,11 +359,6 @@ export class JobRouter {
     else call.reject(call.failure)
     assert(this.#inFlight > 0, 'a call ends once each time that it is sent')
     if (--this.#inFlight === 0) this.#onIdle?.()
-  }
-
-  /** For the job of an outbox, which a later one may have overtaken. */
-  #addedAt({ headers }: NewJob): number | undefined {
-    return this.#store.context.level.has('admission') ? addedAtIn(headers) : undefined
   }
 
   #partitionOf({ id, rules }: NewJob): number {

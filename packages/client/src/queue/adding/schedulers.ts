@@ -1,11 +1,9 @@
 // The schedulers of a job store. It also lists and removes the cron records of `Q.later`.
 
 import { type DescribedScheduler, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import { invalid, KafkaError } from '../../errors.ts'
 import { listCronRecords } from '../cluster/schedule-topic.ts'
 import { deliveryMs, maxListed } from '../common/limits.ts'
-import { needsLevel, requireDeclarations } from '../errors/errors.ts'
 import { encodedHeaders } from '../payloads/job-headers.ts'
 import { randomId } from '../payloads/records.ts'
 import { base64Of, rulesOf } from '../store/job-format.ts'
@@ -20,8 +18,6 @@ export function schedulerDefinitionOf<Data>(
 ): SchedulerDefinition {
   const rules = rulesOf(opts, context.version)
   const headers = encodedHeaders(opts.headers)
-  if (headers && !context.level.has('admission'))
-    throw needsLevel('admission', 'a scheduler with headers')
   const job = { name, headers, data: base64Of(format.data.encode(data as Data, name)), rules }
   const times = { pattern, timeZone: tz, everyMs: every, missed }
   return { id, ...times, skipsOverlap: overlap === 'skip' || undefined, ...job }
@@ -33,16 +29,9 @@ export async function setScheduler<Data>(
   repeat: RepeatOptions,
   template: JobTemplate<Data>,
 ): Promise<void> {
-  const { context, leaders, operations } = store
   const scheduler = schedulerDefinitionOf(store, id, repeat, template)
-  if (context.level.has('routing')) {
-    await whenDelivered(store, id, await operations.run(0, { op: 'placeScheduler', scheduler }))
-    await store.cronRecords.remove(id)
-  } else {
-    const own = leaders.partitionOf(scheduler.rules?.group ?? id)
-    await operations.run(own, { op: 'setScheduler', scheduler })
-    await removeScheduler(store, id, { except: own })
-  }
+  await whenDelivered(store, id, await store.operations.run(0, { op: 'placeScheduler', scheduler }))
+  await store.cronRecords.remove(id)
 }
 
 /** Waits until all partitions have the scheduler's messages from partition 0. */
@@ -56,13 +45,12 @@ async function whenDelivered({ leaders }: Store, id: string, sequence: number): 
 export async function removeScheduler(
   store: Store,
   id: string,
-  { except, force }: { readonly except?: number; readonly force?: boolean | undefined },
+  force: boolean | undefined,
 ): Promise<boolean> {
-  const { context, leaders, operations } = store
-  const isForced = force && (await context.level.reaches(levels.declarations))
-  const operation = { op: 'removeScheduler', id, force: isForced || undefined } as const
+  const { leaders, operations } = store
+  const operation = { op: 'removeScheduler', id, force: force || undefined } as const
   const removed = await Promise.all([
-    leaders.each(async at => at !== except && operations.run(at, operation)),
+    leaders.each(at => operations.run(at, operation)),
     store.cronRecords.remove(id),
   ])
   return removed.flat().includes(true)
@@ -94,7 +82,6 @@ async function partitionWith(
   action: string,
 ): Promise<number | undefined> {
   const { context, leaders } = store
-  await requireDeclarations(context, `${action} a scheduler`)
   const answers = await leaders.each(at => leaders.query(at, { op: 'declarations', ids: [id] }))
   const own = answers.findIndex(({ existing }) => existing.length > 0)
   if (own !== -1) return own

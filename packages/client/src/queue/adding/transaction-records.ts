@@ -4,7 +4,6 @@
 import { jobHeaders } from '@klamm/protocol'
 import type { NewJob } from '@klamm/protocol/jobs'
 import { isSerialized, type ProducerMessage } from '../../producer/messages.ts'
-import { needsLevel } from '../errors/errors.ts'
 import { bytesOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { AddOptions } from '../types/types.ts'
@@ -17,12 +16,11 @@ export function isDue({ runAt, debounce }: NewJob): boolean {
 
 /** `Q.later` keeps only the last record of a key, so `newKey` must never repeat itself. */
 export async function sendRecords(
-  { context: { topics, level }, leaders }: Store,
+  { context: { topics }, leaders }: Store,
   transaction: NonNullable<AddOptions['transaction']>,
   jobs: readonly NewJob[],
   newKey: () => string,
 ): Promise<void> {
-  const hasOptions = level.has('admission')
   const messageOf = (job: NewJob): ProducerMessage => {
     const { id, name, rules, dedup } = job
     const headers: Header[] = [
@@ -30,11 +28,11 @@ export async function sendRecords(
       [jobHeaders.id, id],
       [jobHeaders.name, name],
       [jobHeaders.rules, rules && JSON.stringify(rules)],
-      hasOptions ? optionsHeader(job) : olderHeader(job),
+      optionsHeader(job),
     ]
     const value = bytesOf(job.data)
     if (!isDue(job)) {
-      headers.push([jobHeaders.key, hasOptions ? (bytesOf(job.key) ?? undefined) : rules?.group])
+      headers.push([jobHeaders.key, bytesOf(job.key) ?? undefined])
       return {
         // With the id as its key, a tombstone can cancel the job.
         key: dedup || job.debounce ? newKey() : id,
@@ -43,7 +41,7 @@ export async function sendRecords(
         partition: 0,
       }
     }
-    if (level.has('routing') && (dedup ?? rules?.group) !== undefined) {
+    if ((dedup ?? rules?.group) !== undefined) {
       headers.push([jobHeaders.partitions, `${leaders.count}`])
     }
     return {
@@ -69,10 +67,4 @@ function optionsHeader({ runAt, dedup, debounce }: NewJob): Header {
     ? { debounce: { wait: debounce.waitMs, maxWait: debounce.maxWaitMs } }
     : { runAt, dedupFor: dedup }
   return [jobHeaders.options, (runAt ?? dedup) === undefined ? undefined : JSON.stringify(options)]
-}
-
-function olderHeader({ runAt, dedup, debounce }: NewJob): Header {
-  if (dedup || debounce)
-    throw needsLevel('admission', 'a jobId without dedupFor: 0 in a transaction')
-  return runAt === undefined ? [jobHeaders.dedup, dedup?.toString()] : [jobHeaders.at, `${runAt}`]
 }

@@ -83,7 +83,7 @@ export const defaultWaitMs = 300_000
 /**
  * How long a request for jobs waits at a broker if it also serves to notice that the broker has
  * gone silent. That takes 1.8 s more, so a longer wait would outlast the 3 s in which the broker is
- * replaced. Brokers of 0.2.0 log a fetch that waits for a second as a slow request.
+ * replaced.
  */
 export const shortPollMs = 900
 

@@ -7,7 +7,6 @@ import { checkOneOf, formatValue } from '../../option-checks.ts'
 import type { JobAdder } from '../adding/job-adder.ts'
 import type { SelectedIds } from '../backend/dead-letters.ts'
 import { whenPrepared } from '../backend/preparing.ts'
-import { requireLevel, requireReplayLevel, requireUndoLevel } from '../errors/errors.ts'
 import { checkJobOptions, checkLabel, checkNames, runOptionNames } from '../options/options.ts'
 import { warnOfSeconds } from '../options/unit-warnings.ts'
 import { randomId } from '../payloads/records.ts'
@@ -16,7 +15,7 @@ import { redriveWarning } from '../setup/subscriptions.ts'
 import { base64Of, rulesOf, runAtOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { DrainOptions, JobChanges } from '../types/lookup-types.ts'
-import { isFinished, type JobReader } from './job-reader.ts'
+import { isFinished } from './job-reader.ts'
 import { changeLatest, locate } from './latest-job.ts'
 
 type Bulk = Pick<JobOperation<'bulk'>, 'action' | 'state' | 'group'>
@@ -26,25 +25,18 @@ const reportMs = 5_000
 
 export class JobControl<Data> {
   readonly #store: Store<Data, unknown>
-  readonly #reader: JobReader<Data, unknown>
   readonly #adder: JobAdder<Data>
   /** Shared by concurrent retries, and kept once it has warned. */
   #orderCheck: Promise<void> | undefined
 
-  constructor(
-    store: Store<Data, unknown>,
-    reader: JobReader<Data, unknown>,
-    adder: JobAdder<Data>,
-  ) {
+  constructor(store: Store<Data, unknown>, adder: JobAdder<Data>) {
     this.#store = store
-    this.#reader = reader
     this.#adder = adder
   }
 
   async cancel(id: string, children?: true): Promise<'removed' | 'requested'> {
-    if (children) await requireUndoLevel(this.#store.context, 'the option children')
     const { operations } = this.#store
-    const at = this.#timeOfChange()
+    const at = this.#adder.earlyIds.changing()
     const addedAt = this.#adder.earlyIds.timeOf(id)
     const cancel = (keeps: boolean) =>
       operations.everywhere({ op: 'cancel', id, children, at: keeps ? at : undefined })
@@ -53,7 +45,7 @@ export class JobControl<Data> {
     const isChosen = this.#adder.ids.kindOf(id) === undefined
     const locating = isChosen ? locate(this.#store, id) : undefined
     let [location, states] = await Promise.all([locating, cancel(isChosen)])
-    if (!isChosen && at !== undefined && states.every(state => state === null)) {
+    if (!isChosen && states.every(state => state === null)) {
       states = await cancel(true)
     }
     this.#adder.earlyIds.forget(id, addedAt)
@@ -64,24 +56,17 @@ export class JobControl<Data> {
 
   async retry(id: string, from: string | undefined, force?: true): Promise<boolean> {
     const { context, leaders, operations } = this.#store
-    if (from !== undefined) requireLevel(context, 'retryFrom', 'the option from')
-    if (force) await requireUndoLevel(context, 'the option force')
     if (parseSubscriptionQueue(context.name) && eventPositionOf(id)) await this.#warnOfOrder()
     let isRetried = false
     return await leaders.withCount(async count => {
       if (isRetried) return true
-      const partition = count === 1 ? 0 : await this.#partitionOfLatest(id)
+      const partition = count === 1 ? 0 : (await locate(this.#store, id))?.latest?.partition
       isRetried =
         partition !== undefined &&
         (await operations.run(partition, { op: 'retry', id, from, force }))
       if (isRetried) await this.retriesReported(partition as number)
       return isRetried
     })
-  }
-
-  async #partitionOfLatest(id: string): Promise<number | undefined> {
-    const location = await locate(this.#store, id)
-    return location ? location.latest?.partition : (await this.#reader.find(id))?.partition
   }
 
   promote(id: string): Promise<boolean> {
@@ -103,14 +88,11 @@ export class JobControl<Data> {
 
   async signal(id: string, name: string, value: unknown, repeats = false): Promise<boolean> {
     const { format, operations, context } = this.#store
-    if (repeats && !context.level.has('replay')) {
-      await requireReplayLevel(context.level, 'the option repeat of signal')
-    }
     const { serde } = format.steps
     const timeoutMs = context.core.options.requestTimeoutMs
     if (serde?.preparesEncoding) await whenPrepared(context, serde.prepareEncoding, { timeoutMs })
     const { ids, earlyIds } = this.#adder
-    const at = this.#timeOfChange()
+    const at = this.#adder.earlyIds.changing()
     const signal = {
       op: 'signal',
       id,
@@ -120,7 +102,7 @@ export class JobControl<Data> {
     } as const
     if (await this.#change(signal)) return true
     const isEarly = ids.kindOf(id) === 'early' || earlyIds.has(id)
-    if (at === undefined || (ids.kindOf(id) === 'stored' && !isEarly)) return false
+    if (ids.kindOf(id) === 'stored' && !isEarly) return false
     const results = await operations.everywhere({ ...signal, at })
     return results.includes(true) || (isEarly && results.every(result => result === 'kept'))
   }
@@ -128,9 +110,8 @@ export class JobControl<Data> {
   async remove(id: string): Promise<boolean> {
     const store = this.#store
     const addedAt = this.#adder.earlyIds.replacing(id)
-    const early = store.context.level.has('earlyRemoval') && { addedAt }
     await this.#adder.sentUnlessFull(id)
-    const isRemoved = await changeLatest(store, { op: 'remove', id, ...early })
+    const isRemoved = await changeLatest(store, { op: 'remove', id, addedAt })
     if (isRemoved) this.#adder.earlyIds.forget(id, addedAt)
     return isRemoved
   }
@@ -169,9 +150,7 @@ export class JobControl<Data> {
    * happened, so a failure here is not the caller's.
    */
   async retriesReported(partition: number): Promise<void> {
-    const { context, leaders } = this.#store
-    if (!context.level.has('earlyChanges')) return
-    await leaders.poll(partition, { op: 'retriesReported' }, reportMs).catch(() => {})
+    await this.#store.leaders.poll(partition, { op: 'retriesReported' }, reportMs).catch(() => {})
   }
 
   #warnOfOrder(): Promise<void> {
@@ -190,13 +169,6 @@ export class JobControl<Data> {
     return (await Promise.all(handled)).flat().filter(Boolean).length
   }
 
-  /** Undefined if the stores cannot keep a change for a job that comes later. */
-  #timeOfChange(): number | undefined {
-    return this.#store.context.level.has('earlyChanges')
-      ? this.#adder.earlyIds.changing()
-      : undefined
-  }
-
   async #change(operation: JobOperation<'promote' | 'update' | 'signal'>): Promise<boolean> {
     await this.#adder.sentUnlessFull(operation.id)
     return operation.op === 'signal'
@@ -206,7 +178,6 @@ export class JobControl<Data> {
 
   async #bulk(bulk: Bulk): Promise<number> {
     const { context, leaders, operations } = this.#store
-    const explains = context.level.has('undo') || undefined
     let total = 0
     let skipped: string | undefined
     await leaders.each(async partition => {
@@ -216,7 +187,7 @@ export class JobControl<Data> {
           op: 'bulk',
           ...bulk,
           ...next,
-          explains,
+          explains: true,
         })
         total += count
         skipped ??= reason

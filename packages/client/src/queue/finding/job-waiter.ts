@@ -159,7 +159,7 @@ export class JobWaiter<Result> {
 
   /**
    * Call when a partition does not know the id. The pause spares most waits these requests, and
-   * lets the job of a client before 0.3.0 catch up with the reservation of its id.
+   * lets a job that was produced to the topic catch up with the reservation of its id.
    */
   async #rejectIfGone(job: AwaitedJob, follower: Follower): Promise<void> {
     const { context, leaders } = this.#store

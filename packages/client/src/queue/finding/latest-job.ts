@@ -11,12 +11,9 @@ interface Place {
 /** An id's latest job, and its latest unfinished one. */
 type Location = Record<'latest' | 'unfinished', Place | undefined>
 
-/** Undefined if there is no choice, or if the brokers are too old for it. */
-export function locate(
-  { context, leaders, operations }: Store,
-  id: string,
-): Promise<Location> | undefined {
-  if (leaders.count === 1 || !context.level.has('latestJobs')) return undefined
+/** Undefined with one partition, where there is no choice. */
+export function locate({ leaders, operations }: Store, id: string): Promise<Location> | undefined {
+  if (leaders.count === 1) return undefined
   return operations.everywhere({ op: 'locate', id }).then(all => ({
     latest: placeOfLatest(all.map(each => each.latest)),
     unfinished: placeOfLatest(all.map(each => each.unfinished)),

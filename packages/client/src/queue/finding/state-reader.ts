@@ -4,7 +4,6 @@ import { Buffer } from 'node:buffer'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { whenPrepared } from '../backend/preparing.ts'
 import { defaultWaitMs } from '../common/limits.ts'
-import { needsLevel } from '../errors/errors.ts'
 import { checkLabel, limitOf } from '../options/options.ts'
 import { Payloads } from '../payloads/records.ts'
 import { bytesOf, tryDecode } from '../store/job-format.ts'
@@ -25,12 +24,7 @@ export class StateReader {
     return format.state ?? new Payloads('state', leaders.topic, undefined)
   }
 
-  checkLevel(feature: string): void {
-    if (!this.#store.context.level.has('state')) throw needsLevel('state', feature)
-  }
-
   async get(key: string): Promise<unknown> {
-    this.checkLevel('getState')
     const { leaders, context } = this.#store
     const found = await leaders.withCount(count =>
       leaders.query(leaders.partitionOf(key, count), { op: 'state', key }),
@@ -42,7 +36,6 @@ export class StateReader {
   }
 
   async page(filter: StateFilter): Promise<StatePage> {
-    this.checkLevel('getStates')
     const { leaders } = this.#store
     const limit = limitOf('getStates', filter, ['cursor', 'prefix'])
     const { prefix = '' } = filter

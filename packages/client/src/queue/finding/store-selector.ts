@@ -15,7 +15,6 @@ import {
   type Selection,
   unpacked,
 } from '../backend/selector.ts'
-import { requireLevel } from '../errors/errors.ts'
 import { cursorOf, positionsIn } from '../store/merged-pages.ts'
 import type { Store } from '../store/store.ts'
 import type { JobControl } from './job-control.ts'
@@ -43,11 +42,9 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
   }
 
   async list(listing: Listing): Promise<SelectedPage<Data, Result>> {
-    const { context, format } = this.#store
-    const { state, order = 'newest', limit, cursor, error, refs } = listing
+    const { format } = this.#store
+    const { state, order = 'newest', limit, cursor } = listing
     checkCriteria(listing)
-    if ((error ?? refs ?? listing.snapshot) !== undefined)
-      requireLevel(context, 'filters', 'this filter')
     const snapshot = snapshotOf(listing)
     const parts = ['data', 'result', 'progress'] as const
     const page = await this.#reader.list(
@@ -61,8 +58,7 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
     await format.prepareListed(page.items)
     const jobs = page.items.map(job => {
       const { partition, number } = job
-      const ref =
-        context.level.has('filters') && number !== undefined ? refOf(partition, number) : undefined
+      const ref = number !== undefined ? refOf(partition, number) : undefined
       const { bullmqOptions } = job
       return { ...format.info(job), ref, ...(bullmqOptions && { bullmqOptions }) }
     })
@@ -74,8 +70,7 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
     byError: boolean,
     cursor: string | undefined,
   ): Promise<CountStep> {
-    const { context, leaders } = this.#store
-    requireLevel(context, 'filters', 'counting the jobs that match a filter')
+    const { leaders } = this.#store
     checkCriteria(selection)
     const given = snapshotOf(selection)
     const positions = positionsIn(cursor)
@@ -102,8 +97,7 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
     selection: Selection & { readonly snapshot: string },
     cursor: string | undefined,
   ): Promise<ChangeStep> {
-    const { context, operations } = this.#store
-    requireLevel(context, 'filters', 'changing the jobs that match a filter')
+    const { operations } = this.#store
     checkCriteria(selection)
     const snapshot = snapshotOf(selection) as Snapshot
     const given = positionsIn(cursor)

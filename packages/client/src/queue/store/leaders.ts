@@ -36,10 +36,9 @@ export interface SendOptions {
   readonly waitMs?: number | undefined
 }
 
-/** A body that has large jobs, in its form for each version. */
+/** A body whose large jobs have their data beside the JSON. */
 export interface BodyWithData {
-  readonly inline: () => string
-  readonly detached: string
+  readonly text: string
   readonly data: readonly Uint8Array[]
 }
 
@@ -140,12 +139,7 @@ export class Leaders implements Disposable {
     const { probed } = this.polls
     const isProbe = waitMs > 0 && !probed.has(leaderId)
     const askedMs = isProbe ? Math.min(waitMs, shortPollMs) : waitMs
-    const content = body(askedMs)
-    const request = (version: number) => ({
-      topic,
-      partitionIndex: partition,
-      ...fieldsOf(content, version),
-    })
+    const request = { topic, partitionIndex: partition, ...fieldsOf(body(askedMs)) }
     const options = { lane, timeoutMs: core.options.requestTimeoutMs + askedMs }
     const sentMs = core.env.clock.monotonicMs()
     const sent = core.brokers.request(leaderId, api, request, options)
@@ -259,13 +253,9 @@ export class Leaders implements Disposable {
   }
 }
 
-function fieldsOf(
-  body: string | BodyWithData,
-  version: number,
-): Pick<JobsRequest, 'body' | 'data'> {
+function fieldsOf(body: string | BodyWithData): Pick<JobsRequest, 'body' | 'data'> {
   if (typeof body === 'string') return { body: Buffer.from(body), data: [] }
-  if (version === 0) return { body: Buffer.from(body.inline()), data: [] }
-  return { body: Buffer.from(body.detached), data: body.data }
+  return { body: Buffer.from(body.text), data: body.data }
 }
 
 function resultOf({ body, data }: JobsResponse): unknown {

@@ -68,10 +68,8 @@ interface Waiting {
   readonly op: keyof JobOperations
   readonly ids: readonly string[]
   readonly text: string
-  /** An `add` whose data is not in `text`. */
-  readonly large:
-    | { readonly operation: JobOperation; readonly data: readonly Uint8Array[] }
-    | undefined
+  /** The data of an `add` that is not in `text`. */
+  readonly large: readonly Uint8Array[] | undefined
   /** Of the text with the data in it. */
   readonly length: number
   readonly outcomes: Outcomes
@@ -85,7 +83,7 @@ function encoded(operation: JobOperation): Pick<Waiting, 'text' | 'large' | 'len
   }
   const data: Uint8Array[] = []
   const text = JSON.stringify({ ...operation, job: detachData(operation.job, data) })
-  return { text, large: { operation, data }, length: text.length + operation.job.data.length }
+  return { text, large: data, length: text.length + operation.job.data.length }
 }
 
 function bodyOf(
@@ -93,12 +91,10 @@ function bodyOf(
   sequence: number,
   batch: readonly Waiting[],
 ): string | BodyWithData {
-  const joined = (textOf: (operation: Waiting) => string): string =>
-    `{"session":"${session}","sequence":${sequence},"operations":[${batch.map(textOf).join(',')}]}`
-  const detached = joined(({ text }) => text)
-  if (!batch.some(({ large }) => large !== undefined)) return detached
-  const inline = () => joined(({ text, large }) => (large ? JSON.stringify(large.operation) : text))
-  return { inline, detached, data: batch.flatMap(({ large }) => large?.data ?? []) }
+  const operations = batch.map(each => each.text).join(',')
+  const text = `{"session":"${session}","sequence":${sequence},"operations":[${operations}]}`
+  if (!batch.some(({ large }) => large !== undefined)) return text
+  return { text, data: batch.flatMap(({ large }) => large ?? []) }
 }
 
 export function isRefusal(result: unknown): result is JobRefusal {

@@ -14,8 +14,8 @@ const marks: Readonly<Record<IdKind, string>> = { stored: '0', early: '00' }
 const tagLength = 3
 
 /**
- * The ids have the form of `JobIds`. The kind is the number of zeros before the counter, which the
- * ids of 0.3.0 never have. The instance begins with a hash of the topic, because a user may choose
+ * The ids have the form of `JobIds`. The kind is the number of zeros before the counter; stored
+ * ids may have none. The instance begins with a hash of the topic, because a user may choose
  * the id of one queue's job for a job in another.
  */
 export class StoreIds {
@@ -33,7 +33,7 @@ export class StoreIds {
     return `${wallMs.toString(36)}.${this.#instance}_${marks[kind]}${(++this.#count).toString(36)}`
   }
 
-  /** Undefined for an id that a user, an earlier release or another queue has made. */
+  /** Undefined for an id that has no kind, or that a user or another queue has made. */
   kindOf(id: string): IdKind | undefined {
     if (timeOfId(id) === undefined || !id.includes(`.${this.#tag}`)) return undefined
     const mark = /_(0+)[1-9a-z]/.exec(id)?.[1]

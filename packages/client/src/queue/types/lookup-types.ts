@@ -321,7 +321,7 @@ export interface EraseOptions {
   readonly ignoreRetention?: boolean | undefined
   /**
    * Also erases the jobs that the erased ones have invoked or enqueued, in any queue, and theirs in
-   * turn. Needs `klamm.version` 7.
+   * turn.
    */
   readonly children?: boolean | undefined
   /** Called with a description of each thing that the erasure waits for, when that changes. */

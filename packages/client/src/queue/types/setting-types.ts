@@ -35,7 +35,7 @@ export interface SettingInfo {
   readonly name: SettingName
   /** The value in effect. */
   readonly value: SettingValue
-  /** `stored` means that the writer is unknown, such as a config tool or a client before 0.6.0. */
+  /** `stored` means that the writer is unknown, such as a config tool. */
   readonly source: 'default' | 'code' | 'override' | 'stored'
   /** The value that the code has declared. */
   readonly declared?: SettingValue | undefined

@@ -16,7 +16,7 @@ import { Facts } from '../../components/layout.tsx'
 import { ErrorNotice, Notice } from '../../components/states.tsx'
 import { Plain } from '../../components/text.tsx'
 import { showToast } from '../../components/toast.tsx'
-import { ApiError, asError, change, queueUrl, request, revision } from '../../lib/api.ts'
+import { ApiError, asError, queueUrl, request, revision } from '../../lib/api.ts'
 import { count, plural } from '../../lib/format.ts'
 import type { Resource } from '../../lib/use-api.ts'
 import { Dependents, MatchedErrors } from './bulk-preview.tsx'
@@ -75,24 +75,6 @@ export const bulkActions: Readonly<Record<BulkAction, ActionLook>> = {
 const bullmqCancelEffect =
   'Each job fails at once. If it has started, its processor is not stopped.'
 
-/**
- * Below `klamm.version` 5 no filter can be applied, but whole states can be drained or redriven.
- */
-function uncountedChange(
-  { queue, state, filter }: Shown,
-  action: BulkAction,
-  states: readonly StoredJobState[],
-  error: Error,
-): (() => Promise<number>) | undefined {
-  const isOld = error instanceof ApiError && error.code === 'ERR_UNSUPPORTED_VERSION'
-  if (!isOld || Object.values(filter).some(value => value !== undefined)) return undefined
-  const post = (route: string, body: object) =>
-    change<{ removed: number; redriven: number }>('POST', queueUrl(queue, route), body)
-  if (action === 'remove') return async () => (await post('/drain', { states })).removed
-  if (action !== 'retry' || state !== 'dead') return undefined
-  return async () => (await post('/redrive', { all: true })).redriven
-}
-
 export function BulkDialog({ shown, action }: { shown: Shown; action: BulkAction }) {
   const { queue, state, filter } = shown
   const { verb, done, effect, states: possible } = bulkActions[action]
@@ -111,19 +93,6 @@ export function BulkDialog({ shown, action }: { shown: Shown; action: BulkAction
     }
     if (!isOpen) showToast(`${done} ${count(end.done)} of ${plural(total, 'job')}`, 'bad')
     return stayOpen
-  }
-  const uncounted = counted.error && uncountedChange(shown, action, states, counted.error)
-  if (uncounted !== undefined) {
-    return (
-      <Dialog
-        title={`${verb} ${subjectOf(shown)}?`}
-        action={verb}
-        isDestructive={action === 'remove'}
-        onSubmit={async () => `${done} ${plural(await uncounted(), 'job')}`}
-      >
-        <p>{effect} Until the cluster's upgrade is finished, the jobs cannot be counted first.</p>
-      </Dialog>
-    )
   }
   const isLeft = progress?.cursor !== null
   const label = isCounted ? `${verb} ${plural(total, 'job')}` : verb

@@ -80,7 +80,9 @@ export function QueueCharts({ queue }: { queue: string }) {
               {names.length > 0 && <Names names={names} />}
             </>
           ) : (
-            <NoFigures isKept={statistics !== null} />
+            <Card>
+              <Empty title="No figures yet">The charts begin with the next job.</Empty>
+            </Card>
           )
         }
       </Loaded>
@@ -96,20 +98,6 @@ function nameIn(json: string | null): string | undefined {
   } catch {
     return undefined
   }
-}
-
-function NoFigures({ isKept }: { isKept: boolean }) {
-  return (
-    <Card>
-      {isKept ? (
-        <Empty title="No figures yet">The charts begin with the next job.</Empty>
-      ) : (
-        <Empty title="The brokers keep no figures yet">
-          They begin when <code>klamm cluster upgrade</code> has completed the upgrade to 0.4.0.
-        </Empty>
-      )}
-    </Card>
-  )
 }
 
 function Charts({

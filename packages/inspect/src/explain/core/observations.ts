@@ -118,7 +118,7 @@ export interface Progress {
   readonly finished: number
   /** The states of a share group's unacknowledged records, which only Klamm reports. */
   readonly records?: ShareRecords | undefined
-  /** Reported by Klamm from 0.3.0 on. */
+  /** Only Klamm reports these. */
   readonly outcomes?: Outcomes | undefined
 }
 

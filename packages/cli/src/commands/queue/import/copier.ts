@@ -60,7 +60,6 @@ export class Copier implements AsyncDisposable {
   readonly #listener: CopyListener
   /** Whether a parent is in Klamm; false if it has completed or is gone. */
   readonly #parents = new Map<string, Promise<boolean>>()
-  #hasOldBrokers = false
   /** Whether a worker may finish a child during the import. */
   #hasWorkers = false
 
@@ -73,10 +72,10 @@ export class Copier implements AsyncDisposable {
   }
 
   /**
-   * Creates the queue, and sets its counters, and the limits that it does not have yet. Returns why
-   * the result may differ from the queue in Redis.
+   * Creates the queue, and sets its counters, and the limits that it does not have yet. Resolves with
+   * false if the queue has had other jobs in Klamm.
    */
-  async prepare(queue: SourceQueue, { limits }: Survey): Promise<'used' | 'oldBroker' | undefined> {
+  async prepare(queue: SourceQueue, { limits }: Survey): Promise<boolean> {
     const { qualifiedName } = queue
     const link = this.#session.link(qualifiedName)
     const present = await link.query({ get: 'overview' })
@@ -89,10 +88,7 @@ export class Copier implements AsyncDisposable {
     const fields = limits.filter(([name]) => !new Map(present.fields).has(name))
     if (fields.length > 0) await this.#session.run(qualifiedName, { do: 'setMeta', fields })
     const command = { do: 'importQueue', keepMs, ...(await queue.counters()) } as const
-    const result = await this.#session.run(qualifiedName, command).catch(refusalOf)
-    if (!(result instanceof Refusal)) return result.value ? undefined : 'used'
-    this.#hasOldBrokers = true
-    return 'oldBroker'
+    return Boolean((await this.#session.run(qualifiedName, command)).value)
   }
 
   /** Copies a key of Redis if it is a deduplication key that expires. Its job may be gone. */
@@ -100,7 +96,7 @@ export class Copier implements AsyncDisposable {
     const queue = [...this.#queues.values()].find(each =>
       key.startsWith(`${each.qualifiedName}:de:`),
     )
-    if (queue === undefined || this.#hasOldBrokers) return
+    if (queue === undefined) return
     const id = key.slice(`${queue.qualifiedName}:de:`.length)
     const found = await queue.expiring(`de:${id}`)
     if (found === undefined) return
@@ -214,7 +210,8 @@ export class Copier implements AsyncDisposable {
     const { processedBy, deduplicationId } = json
     const past = {
       ...pastOf(source),
-      ...(!this.#hasOldBrokers && { processedBy, deduplicationId }),
+      processedBy,
+      deduplicationId,
       children: children.length > 0 ? children : undefined,
     }
     return { do: 'add', job, past }

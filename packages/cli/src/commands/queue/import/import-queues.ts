@@ -26,13 +26,9 @@ type Surveys = ReadonlyMap<SourceQueue, Survey>
 
 const repeat = 'run the import again: it copies only what is missing'
 
-const risks = {
-  used:
-    'has had jobs in Klamm before its import, so ids may name other jobs than in Redis, and ' +
-    'schedulers may have run again; import before the application starts',
-  oldBroker:
-    'is on a broker before 0.8.0, which may reuse the ids of finished jobs; update the brokers',
-} as const
+const usedRisk =
+  'has had jobs in Klamm before its import, so ids may name other jobs than in Redis, and ' +
+  'schedulers may have run again; import before the application starts'
 
 /** Without a terminal, a line of progress is printed after this many jobs. */
 const linesEvery = 50_000
@@ -172,9 +168,9 @@ async function copyAll(
   })
   let hasRisk = false
   for (const [queue, survey] of surveys) {
-    const risk = await copier.prepare(queue, survey)
-    if (risk !== undefined) progress.note(`klamm: the queue ${queue.name} ${risks[risk]}`)
-    hasRisk ||= risk !== undefined
+    if (await copier.prepare(queue, survey)) continue
+    progress.note(`klamm: the queue ${queue.name} ${usedRisk}`)
+    hasRisk = true
   }
   if (all && hasRisk) failWith(['no job was copied; to import all the same, omit --all'], 'failed')
   for (const [queue, survey] of surveys) await copier.copy(queue, survey)

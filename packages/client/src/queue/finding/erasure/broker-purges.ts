@@ -8,7 +8,7 @@ import { type BrokerDescription, describeCluster } from '../../../admin/cluster.
 import { errorOf } from '../../../admin/results.ts'
 import { KafkaError } from '../../../errors.ts'
 import { queueNameOf } from '../../common/topics.ts'
-import { hasCode, isDenied } from '../../errors/errors.ts'
+import { isDenied } from '../../errors/errors.ts'
 import { textOf } from '../../payloads/records.ts'
 import { downMs, type EraseCall } from './erase-call.ts'
 
@@ -80,13 +80,9 @@ export async function recordPurge(call: EraseCall, { topic, request }: Purge): P
   if (backup === 'behind') call.remaining.add('backupBehind')
 }
 
-/** Undefined if a broker of a release before 0.6.0 was asked. */
-export function findLinks(call: EraseCall, topic: string): Promise<QueueLinks | undefined> {
+export function findLinks(call: EraseCall, topic: string): Promise<QueueLinks> {
   return firstAnswer(call, topic, 'no broker has listed the linked queues', id =>
-    ask(call, id, topic, { op: 'links' }).catch((error: unknown) => {
-      if (!hasCode(error, 'INVALID_REQUEST')) throw error
-      return undefined
-    }),
+    ask(call, id, topic, { op: 'links' }),
   )
 }
 

@@ -2,7 +2,6 @@
 
 import type { Erased } from '@klamm/protocol/job-erasure'
 import { jobLimits } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import type { ClientCore } from '../../../core.ts'
 import { invalid, KafkaError } from '../../../errors.ts'
 import { pause } from '../../../network/retry.ts'
@@ -67,20 +66,10 @@ export class EraseCall implements Disposable {
   }
 
   /** `erase` resolves with the ids of the brokers. */
-  async run(erase: (isRecorded: boolean) => Promise<number[]>): Promise<EraseResult> {
-    const { level } = this.#store.context
-    const { signal, children } = this.options
-    signal?.throwIfAborted()
-    const isRecorded = await level.reaches(levels.erasureRecords)
-    const needed = children ? levels.erasureRecords : levels.erasure
-    if (level.current < needed) {
-      const problem = `erase${children ? ' with children' : ''} needs klamm.version ${needed}`
-      const advice = 'update all brokers, and run klamm cluster upgrade'
-      throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
-    }
-    if (!isRecorded) this.remaining.add('oldCluster')
+  async run(erase: () => Promise<number[]>): Promise<EraseResult> {
+    this.options.signal?.throwIfAborted()
     try {
-      const brokers = await erase(isRecorded)
+      const brokers = await erase()
       const remaining = this.remaining.list()
       return { jobs: this.jobs, brokers, ...(remaining.length > 0 && { remaining }) }
     } catch (error) {

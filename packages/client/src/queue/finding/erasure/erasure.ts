@@ -35,13 +35,13 @@ export class Erasure {
   }
 
   /** Resolves with the ids of all brokers. */
-  async run(isRecorded: boolean): Promise<number[]> {
+  async run(): Promise<number[]> {
     await this.#deleteJobs()
-    const children = isRecorded ? await this.#deleteChildren() : []
-    let brokers = await this.#purge(isRecorded)
+    const children = await this.#deleteChildren()
+    let brokers = await this.#purge()
     for (const [topic, ids] of children) {
       while (ids.length > 0)
-        brokers = await this.#byId(topic, ids.splice(0, jobLimits.items)).#purge(true)
+        brokers = await this.#byId(topic, ids.splice(0, jobLimits.items)).#purge()
     }
     return brokers
   }
@@ -79,7 +79,7 @@ export class Erasure {
     return new Erasure(this.#call, this.#call.storeOf(topic), { by: 'id', values })
   }
 
-  async #purge(isRecorded: boolean): Promise<number[]> {
+  async #purge(): Promise<number[]> {
     const call = this.#call
     const { topic } = this.#store.leaders
     this.#replicas.clear()
@@ -88,7 +88,7 @@ export class Erasure {
     while (left.length > 0) {
       const purges = left.splice(0, concurrentPurges)
       brokers = await purgeBrokers(call, purges)
-      if (isRecorded) await Promise.all(purges.map(each => recordPurge(call, each)))
+      await Promise.all(purges.map(each => recordPurge(call, each)))
     }
     call.remaining.dropLog(topic)
     if ([...this.#replicas].some(id => !brokers.includes(id)))
@@ -102,11 +102,11 @@ export class Erasure {
   }
 
   /** Waits for queues that do not answer, and names them if they stay silent. */
-  async #links(): Promise<QueueLinks | undefined> {
+  async #links(): Promise<QueueLinks> {
     const call = this.#call
     for (const endMs = call.nowMs + Math.min(downMs, call.leftMs / 4); ; ) {
       const links = await findLinks(call, this.#store.leaders.topic)
-      const silent = links?.silent ?? []
+      const { silent } = links
       if (silent.length === 0 || call.hasAwaitedSilent || call.nowMs >= endMs) {
         call.hasAwaitedSilent ||= silent.length > 0
         for (const topic of silent) call.remaining.add('silent', topic)
@@ -118,10 +118,10 @@ export class Erasure {
 
   /** Waits for the messages that other queues have for this one now. */
   async #awaitSenders(): Promise<void> {
-    let awaited = (await this.#links())?.pending ?? []
+    let awaited = (await this.#links()).pending
     while (awaited.length > 0) {
       await this.#call.wait(awaited.map(({ topic }) => `jobs are on their way from ${topic}`))
-      const pending = (await this.#links())?.pending ?? []
+      const pending = (await this.#links()).pending
       awaited = awaited.filter(({ topic, partition, last }) =>
         pending.some(
           now => now.topic === topic && now.partition === partition && now.oldest <= last,
@@ -134,12 +134,12 @@ export class Erasure {
   async #reclaimLinked(): Promise<Purge[]> {
     const { remaining } = this.#call
     const links = await this.#links()
-    if (links?.isSubscription) remaining.add('topic', sourceTopicOf(this.#store.leaders.topic))
+    if (links.isSubscription) remaining.add('topic', sourceTopicOf(this.#store.leaders.topic))
     const purges: Purge[] = []
-    for (const { topic, hasRetention } of links?.linked ?? []) {
+    for (const { topic, hasRetention } of links.linked) {
       try {
         if (hasRetention) remaining.add('retention', topic)
-        else if (!links?.silent.includes(topic)) {
+        else if (!links.silent.includes(topic)) {
           const { operations } = this.#call.storeOf(topic)
           const offsets = await this.#offsets(topic)
           await Promise.all(

@@ -68,11 +68,6 @@ const reasons = {
     'unchecked',
     () => 'the folder .replaced in the data directory has data from before a restore; delete it',
   ],
-  oldCluster: [
-    'unchecked',
-    () =>
-      'below klamm.version 7, copies may remain in other jobs, other queues and new restore points; run klamm cluster upgrade, and repeat the erasure',
-  ],
 } as const satisfies Record<string, readonly [Remaining['kind'], (name: string) => string]>
 
 export type Reason = keyof typeof reasons
