@@ -3,11 +3,11 @@
 
 import type { Plugin } from 'rolldown'
 
-const libraries = ['re2js', 'yaml']
+const libraries = ['@exodus/bytes', 're2js', 'yaml']
 
 export const lazyGroups = [
   ...libraries.map(name => ({
-    name: `lazy-${name}`,
+    name: `lazy-${name.replace('@', '').replace('/', '-')}`,
     test: new RegExp(`[\\\\/]node_modules[\\\\/]${name}[\\\\/]`),
   })),
   // A CommonJS library runs when its importer loads, so here the importer is what is deferred.
