@@ -194,7 +194,7 @@ interface Evidence {
   readonly workers: readonly unknown[]
 }
 
-/** What a summary shows by itself, also that of a broker before 0.4.0. `jobs` are the due ones. */
+/** What a summary shows by itself. `jobs` are the due ones. */
 export function evidentlyStuck(summary: Evidence, jobs: number): Stuck | undefined {
   if (jobs === 0) return undefined
   if (summary.isPaused) return { reason: 'paused', jobs }

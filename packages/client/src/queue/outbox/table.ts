@@ -77,7 +77,7 @@ export function destinationOf(queue: string): Pick<RejectedJob, 'queue' | 'isEve
 
 /**
  * The present time for `leased_until`, and its value without a lease. For events, both are a
- * century ahead: a relay before 0.6.0 cannot send them, and skips them as leased.
+ * century ahead, which is how the rows of existing tables are stored.
  */
 function leaseTimes(queue: string): { readonly now: string; readonly free: string } {
   if (topicOfQueue(queue) === undefined) return { now: 'clock_timestamp()', free: 'NULL' }
