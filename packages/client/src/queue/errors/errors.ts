@@ -3,7 +3,6 @@
 import { holdText, type StepHold } from '@klamm/protocol/job-holds'
 import { levels } from '@klamm/protocol/levels'
 import { KafkaError } from '../../errors.ts'
-import type { ClusterLevel } from '../common/cluster-level.ts'
 import { asError } from './thrown.ts'
 
 export { UnrecoverableError } from './unrecoverable.ts'
@@ -17,35 +16,6 @@ export function needsLevel(level: keyof typeof levels, feature: string): KafkaEr
   const advice = 'update all brokers, run klamm cluster upgrade, and try again after 5 s'
   const message = `${feature} needs klamm.version ${levels[level]}; ${advice}`
   return new KafkaError('ERR_UNSUPPORTED_VERSION', message)
-}
-
-/** Asks the cluster before it rejects. */
-export async function requireReplayLevel(level: ClusterLevel, feature: string): Promise<void> {
-  if (!(await level.reaches(levels.replay))) throw needsLevel('replay', feature)
-}
-
-/** Throws unless the cluster is known to have the level. */
-export function requireLevel(
-  { isKlamm, level }: { isKlamm: boolean; level: ClusterLevel },
-  needed: keyof typeof levels,
-  feature: string,
-): void {
-  if (!isKlamm) throw needsKlamm(feature)
-  if (!level.has(needed)) throw needsLevel(needed, feature)
-}
-
-export async function requireUndoLevel(
-  { level }: { level: ClusterLevel },
-  feature: string,
-): Promise<void> {
-  if (!(await level.reaches(levels.undo))) throw needsLevel('undo', feature)
-}
-
-export async function requireDeclarations(
-  { level }: { level: ClusterLevel },
-  feature: string,
-): Promise<void> {
-  if (!(await level.reaches(levels.declarations))) throw needsLevel('declarations', feature)
 }
 
 export function cancelledError(id: string): KafkaError {
