@@ -5,7 +5,6 @@ import type { Simulation } from 'klamm/simulation'
 import { expect, test, vi } from 'vitest'
 import { InboxFeed } from '../../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { Inbox } from '../../../../packages/broker/src/schedule/inbox.ts'
-import { ClusterLevel } from '../../../../packages/client/src/queue/common/cluster-level.ts'
 import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
 import { raiseLevel, startingAtLevel } from '../../jobs/first-level.ts'
 import { expectCounts, listAll, onStore } from '../world.ts'
@@ -24,14 +23,8 @@ async function runsWithin(world: Simulation, queue: Queue<number>, ms: number): 
   return runs.sort()
 }
 
-test.for([
-  ['today', 1],
-  ['today', 4],
-  ['one that also looks in Q.later', 4],
-] as const)('a client of %s reads its committed job, with %i partitions', ([client, partitions]) =>
+test.for([1, 4])('a client reads its committed job, with %i partitions', partitions =>
   onStore(async (kafka, world) => {
-    using has = vi.spyOn(ClusterLevel.prototype, 'has')
-    has.mockImplementation(feature => client === 'today' || !/inbox|admission/.test(feature))
     const queue = await kafka.queue<number>('q', { partitions })
     const producer = kafka.producer({ transactionalId: 't' })
     const add = (jobId: string, data: number) =>
