@@ -8,7 +8,6 @@ import { type Simulation, simulate } from 'klamm/simulation'
 import { z } from 'zod'
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
-import { ClusterLevel } from '../../../packages/client/src/queue/common/cluster-level.ts'
 import { Leaders } from '../../../packages/client/src/queue/store/leaders.ts'
 import { ForbiddenJobs } from '../../../packages/client/src/queue/working/forbidden-jobs.ts'
 import { config, jobs } from '../queue/world.ts'
@@ -119,9 +118,14 @@ export const workerMutations: readonly Mutation[] = [
     'a job is retried before the time that it has asked for',
     asksForDelay,
     () =>
-      method(ClusterLevel.prototype, 'has', original => {
-        return function (feature) {
-          return feature !== 'retryAfter' && original.call(this, feature)
+      method(Leaders.prototype, 'send', original => {
+        return function <T>(this: Leaders, ...args: Parameters<Leaders['send']>) {
+          const [api, partition, body, options] = args
+          const withoutDelay = (waitMs: number) => {
+            const text = body(waitMs)
+            return typeof text === 'string' ? text.replaceAll(/,"retryAfterMs":\d+/g, '') : text
+          }
+          return original.call(this, api, partition, withoutDelay, options) as Promise<T>
         }
       }),
   ),

@@ -72,8 +72,8 @@ export class Copier implements AsyncDisposable {
   }
 
   /**
-   * Creates the queue, and sets its counters, and the limits that it does not have yet. Resolves with
-   * false if the queue has had other jobs in Klamm.
+   * Creates the queue, and sets its counters, and the limits that it does not have yet. Resolves
+   * with false if the queue has had other jobs in Klamm.
    */
   async prepare(queue: SourceQueue, { limits }: Survey): Promise<boolean> {
     const { qualifiedName } = queue
