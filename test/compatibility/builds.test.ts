@@ -3,7 +3,6 @@
 
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { klamm } from '../integration/klamm-command.ts'
 import {
   buildContents,
   claimHandlers,
@@ -67,30 +66,23 @@ async function expectJobsContinue() {
 }
 
 describe.each(recorded)('release %s', (release, { recordedAtMs, stored, findings }) => {
-  test.each(['its own', 'the highest'])(
-    'at %s level, the next build does the work',
-    async level => {
-      const directory = join(unpack(release), 'builds', 'data')
-      {
-        using _time = timeFrom(recordedAtMs)
-        await using broker = await startAlone(directory)
-        await broker.ready()
-        if (level === 'the highest')
-          expect(await klamm('cluster', 'upgrade', '--data-directory', directory)).toMatchObject({
-            code: 0,
-          })
-        // Later releases may add fields.
-        expect(await buildContents(broker.client())).toMatchObject(stored)
-      }
-      using _time = timeFrom(recordedAtMs + 86_400_000)
-      await using _broker = await startAlone(directory)
-      await expectEventsContinue(stored.events)
-      await expectHandledNamesRemain()
-      await expectJobsContinue()
-      // The scheduler that was removed makes up for its pending tick.
-      await untilCounts(toursWith(4, ['kept', 'removed']), { waiting: 2 })
-    },
-  )
+  test('the next build does the work', async () => {
+    const directory = join(unpack(release), 'builds', 'data')
+    {
+      using _time = timeFrom(recordedAtMs)
+      await using broker = await startAlone(directory)
+      await broker.ready()
+      // Later releases may add fields.
+      expect(await buildContents(broker.client())).toMatchObject(stored)
+    }
+    using _time = timeFrom(recordedAtMs + 86_400_000)
+    await using _broker = await startAlone(directory)
+    await expectEventsContinue(stored.events)
+    await expectHandledNamesRemain()
+    await expectJobsContinue()
+    // The scheduler that was removed makes up for its pending tick.
+    await untilCounts(toursWith(4, ['kept', 'removed']), { waiting: 2 })
+  })
 
   test('its deploy sample gives the same findings', async () => {
     const directory = join(unpack(release), 'builds')

@@ -82,24 +82,16 @@ async function expectInboxRuns(kafka: Kafka) {
   expect(await resultsOf(inbox)).toEqual({ replaced: 'new', unique: 'old', options: 'old' })
 }
 
-async function enableAllFeatures(kafka: Kafka) {
-  await using admin = kafka.admin()
-  const features = await admin.describeFeatures()
-  const updates = features.map(({ name, supported }) => ({ name, level: supported!.max }))
-  await admin.updateFeatures({ updates })
-}
-
 describe.each(recorded)('release %s', (release, { definitions, benchmark }) => {
   const { recordedAtMs, stored } = definitions
 
-  test.each(['its own', 'the highest'])('at %s level, its jobs continue', async level => {
+  test('its jobs continue', async () => {
     const dataDirectory = join(unpack(release), 'workspace', '.klamm-dev')
     const start = () => startBroker({ dataDirectory, mode: 'inline', logLevel: 'error', env: {} })
     {
       using _time = timeFrom(recordedAtMs)
       await using broker = await start()
       await broker.ready()
-      if (level === 'the highest') await enableAllFeatures(broker.client())
       // Later releases may add fields.
       expect(await definitionContents(broker.client())).toMatchObject(stored)
       await changeInbox(broker.client())

@@ -87,7 +87,7 @@ async function expectErasuresContinue(kafka: Kafka, directory: string) {
 }
 
 describe.each(recorded)('release %s', (release, { recordedAtMs, stored }) => {
-  test.each(['its own', 'the highest'])('at %s level, its deploy continues', async level => {
+  test('its deploy continues', async () => {
     const directory = join(unpack(release), 'deployed')
     expect(filesWith(directory, '.klamm.owner', 'portSecret')).toHaveLength(1)
     expect(filesWith(directory, '*/born', 'segment-')).not.toEqual([])
@@ -96,8 +96,7 @@ describe.each(recorded)('release %s', (release, { recordedAtMs, stored }) => {
       await using broker = await startAlone(directory)
       await broker.ready()
       // The command needs the port's new secret.
-      const command = level === 'the highest' ? ['cluster', 'upgrade'] : ['topic', 'list']
-      expect(await klamm(...command, '--data-directory', directory)).toMatchObject({ code: 0 })
+      expect(await klamm('topic', 'list', '--data-directory', directory)).toMatchObject({ code: 0 })
       // Later releases may add fields.
       expect(await deployContents(broker.client())).toMatchObject(stored)
     }

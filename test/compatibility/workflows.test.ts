@@ -95,12 +95,6 @@ describe.each(recorded)('release %s', (release, { recordedAtMs, stored }) => {
     const scratch = unpack(release)
     using _time = timeFrom(recordedAtMs)
     await using broker = await startLeased(join(scratch, 'workflows'), 'empty')
-    const features = await broker.client().admin().describeFeatures()
-    const feature = features.find(({ name }) => name === 'klamm.version')
-    await broker
-      .client()
-      .admin()
-      .updateFeatures({ updates: [{ name: 'klamm.version', level: feature!.supported!.max }] })
     await using later = await broker.client().queue('later', { create: false })
     const { jobs } = await later.getJobs()
     expect(jobs.map(({ id, state, data }) => `${id} ${state} ${data}`).sort()).toEqual([

@@ -7,7 +7,6 @@ import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
 import { nodeClock } from '../../../packages/client/src/default-env.ts'
 import type { OpenClients } from '../../../packages/cluster/src/clients/open-clients.ts'
 import { testCluster } from '../test-cluster.ts'
@@ -32,15 +31,6 @@ async function expectOneError(cluster: Cluster, problem: RegExp): Promise<void> 
     expect.objectContaining({ message: expect.stringMatching(problem) }),
   ])
 }
-
-test('a cluster without job stores gives one clear error', async () => {
-  const feature = supportedFeatures.find(({ name }) => name === 'klamm.version') as object
-  const before = { ...feature }
-  Object.assign(feature, { maxLevel: 3 })
-  onTestFinished(() => void Object.assign(feature, before))
-  await using cluster = await testCluster({ zones: 1 })
-  await expectOneError(cluster, /needs a Klamm cluster with job stores.*klamm cluster upgrade/)
-})
 
 test("a queue of Klamm's own client gives one clear error", async () => {
   await using cluster = await testCluster({ zones: 1 })

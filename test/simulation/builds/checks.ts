@@ -15,8 +15,7 @@ export async function healthOf(kafka: Kafka, name: string): Promise<string[]> {
   const { notices = [] } = await admin.describeCluster()
   const warnings = notices.map(({ message }) => message).filter(text => text.includes(name))
   await readQueueWarnings(core, name, warnings)
-  // These name no waiting work.
-  return warnings.filter(text => !text.includes('until klamm.version is 8'))
+  return warnings
 }
 
 /**
@@ -48,9 +47,7 @@ export async function findOpenWork(
   // An event that its own handler fails is being retried, and the others of its key are behind it.
   if (events[0] && ofEvents.length === 0 && !events.some(({ hasMetBug }) => hasMetBug))
     return `${textOf(events[0])} has not run, and health is silent`
-  const counts = ofQueue.map(text =>
-    text.includes('wait until klamm.version') ? waiting.length : Number(/\b\d+\b/.exec(text) ?? 0),
-  )
+  const counts = ofQueue.map(text => Number(/\b\d+\b/.exec(text) ?? 0))
   if (counts.reduce((sum, count) => sum + count, 0) >= waiting.length + ticks.length)
     return undefined
   return `${[...waiting.map(textOf), ...ticks].join(', ')} wait, but health has only: ${ofQueue}`

@@ -1,11 +1,10 @@
 // Three services deploy, roll back, scale to zero and run old scripts, each at its own times, while
-// brokers and instances crash and the cluster's level rises. In the end a mended build is deployed.
+// brokers and instances crash. In the end a mended build is deployed.
 
 import type { Random } from '@klamm/base'
 import { type Kafka, KafkaError } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { Site, type SiteProcess } from '../definitions/site.ts'
-import { raiseLevel, startingAtLevel } from '../jobs/first-level.ts'
 import type { RunResult } from '../seeds.ts'
 import { demand } from '../violation.ts'
 import {
@@ -38,12 +37,10 @@ export async function simulateBuilds(
 ): Promise<RunResult & Record<'deploys' | 'sent' | 'ticks', number>> {
   const world = new SimWorld({ seed })
   const random = world.random('builds')
-  const level = [7, 8, 6, 8][seed % 4] ?? 8
-  using _ = startingAtLevel(level)
   const site = new Site(world, seed % 3 === 0 ? [1, 2, 3] : [1])
   const run = new Run(site, random)
   const failure = await site
-    .run(() => run.go(level, durationMs))
+    .run(() => run.go(durationMs))
     .then(
       () => undefined,
       (error: Error) => error,
@@ -76,7 +73,6 @@ class Run {
   readonly #ignored = new Set<string>()
   /** The events that were published before any build of billing had their handler. */
   readonly #early: Work[] = []
-  #hasLevel = false
 
   constructor(site: Site, random: Random) {
     this.#site = site
@@ -87,13 +83,11 @@ class Run {
     for (const build of this.#builds) this.#note(JSON.stringify(build))
   }
 
-  async go(level: number, durationMs: number): Promise<void> {
+  async go(durationMs: number): Promise<void> {
     const { kafka } = await this.#site.start()
     for (const service of services) await this.#deploy(service, this.#deployed[service])
-    if (level < 8) await this.#upgrade(kafka, level, durationMs / 4)
-    this.#hasLevel = true
     await this.#deploy('worker', this.#deployed.worker)
-    await this.#live(durationMs, true)
+    await this.#live(durationMs)
     await this.#check(kafka, false)
     const mended = mendedBuild(this.#builds, this.#deployed.worker)
     for (const service of services) await this.#deploy(service, mended)
@@ -104,18 +98,7 @@ class Run {
     await this.#check(kafka, true)
   }
 
-  /** The first build uses what the cluster lacks. At level 7, half of the runs deploy others. */
-  async #upgrade(kafka: Kafka, level: number, durationMs: number): Promise<void> {
-    const changesCode = level === 7 && this.#random.chance(0.5)
-    await this.#live(durationMs, changesCode)
-    if (changesCode) for (const work of this.ledger.all) work.isExempt = true
-    for (const service of services) await this.#deploy(service, this.#deployed[service])
-    await this.#check(kafka, false)
-    this.#note('upgrade')
-    await raiseLevel(kafka, 8)
-  }
-
-  async #live(durationMs: number, changesCode: boolean): Promise<void> {
+  async #live(durationMs: number): Promise<void> {
     const [site, random] = [this.#site, this.#random]
     const endMs = site.world.scheduler.nowMs + durationMs
     const repeat = async (maxPauseMs: number, work: () => unknown): Promise<void> => {
@@ -125,23 +108,20 @@ class Run {
       }
     }
     await Promise.all([
-      ...services.map(service => repeat(40_000, () => this.#operate(service, changesCode))),
+      ...services.map(service => repeat(40_000, () => this.#operate(service))),
       repeat(3_000, () => {
         for (const shop of this.#of('shop')) void this.#request(shop)
       }),
-      repeat(80_000, () => this.#script(changesCode)),
+      repeat(80_000, () => this.#script()),
       repeat(80_000, () => this.#crashBroker()),
     ])
   }
 
-  async #operate(service: Service, changesCode: boolean): Promise<void> {
+  async #operate(service: Service): Promise<void> {
     const current = this.#deployed[service]
     const move = this.#random.pick([1, 1, 1, 2, -1, -1, 0, 'zero'] as const)
     if (move !== 'zero')
-      return await this.#deploy(
-        service,
-        this.#builds[changesCode ? current.number + move : 0] ?? current,
-      )
+      return await this.#deploy(service, this.#builds[current.number + move] ?? current)
     for (const instance of this.#of(service)) await this.#stop(instance)
     await this.#site.sleep(this.#random.pick([5_000, 90_000]))
   }
@@ -157,7 +137,7 @@ class Run {
       await this.#site.sleep(this.#random.pick([0, 3_000, 12_000]))
       for (const instance of old.splice(0, i === 0 ? old.length : 1)) await this.#stop(instance)
     }
-    if (service !== 'worker' || !this.#hasLevel) return
+    if (service !== 'worker') return
     await this.#eventually(() => this.#findUndeclared())
     for (const id of build.schedulers)
       this.#schedulers.set(id, this.#schedulers.get(id) ?? this.#wallMs)
@@ -189,8 +169,8 @@ class Run {
     instance.node.crash()
   }
 
-  async #script(changesCode: boolean): Promise<void> {
-    const newest = changesCode ? Math.max(...services.map(each => this.#deployed[each].number)) : 0
+  async #script(): Promise<void> {
+    const newest = Math.max(...services.map(each => this.#deployed[each].number))
     const script = await this.#start('shop', this.#random.pick(this.#builds.slice(0, newest + 1)))
     this.#instances.delete(script)
     await this.#request(script, 'job')
@@ -257,7 +237,7 @@ class Run {
     this.#noteTicks(this.#deployed.worker)
     for (const work of this.#early) work.isExempt ||= this.#ignored.has(work.name)
     await this.#eventually(() => findOpenWork(this.ledger, kafka, queue, isMended))
-    if (this.#hasLevel) await this.#eventually(() => this.#findUndeclared())
+    await this.#eventually(() => this.#findUndeclared())
   }
 
   async #eventually(find: () => Promise<string | undefined>): Promise<void> {

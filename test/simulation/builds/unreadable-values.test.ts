@@ -5,7 +5,6 @@ import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { explain } from '../../../packages/inspect/src/explain/explain.ts'
 import { onSite } from '../definitions/deploying.ts'
-import { raiseLevel, startingAtLevel } from '../jobs/first-level.ts'
 
 const serializer = {
   serialize: (value: unknown) => Buffer.from(JSON.stringify(value)),
@@ -47,14 +46,12 @@ test.for(['result', 'signal'])('a saga is held for a %s that its build cannot re
   })(),
 )
 
-test('a rejected job waits from the moment of the upgrade, and explain says why', async () => {
-  using _ = startingAtLevel(7)
+test('a rejected job waits, and explain says why', async () => {
   await onSite(async site => {
     const { kafka: client } = await site.start()
     const jobs = { send: { data: z.number() } }
     await defineQueue('mail', { client, jobs }).worker(() => {})
     const queue = await site.operator()
-    await raiseLevel(client, 8)
     await queue.add('send', 'text')
     await site.sleep(1_000)
     expect((await queue.getSummary()).invalid).toEqual({ waiting: 1, dead: 0 })

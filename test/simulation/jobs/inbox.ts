@@ -1,13 +1,12 @@
-// A producer schedules, replaces and cancels jobs through `Q.later` while brokers fail, with some
-// seeds across an upgrade of `klamm.version`. What it was told must agree with what a queue
-// client finds next, and with what the handlers see (invariant JOB-31).
+// A producer schedules, replaces and cancels jobs through `Q.later` while brokers fail. What it
+// was told must agree with what a queue client finds next, and with what the handlers see
+// (invariant JOB-31).
 
 import { seededRandom } from '@klamm/base'
 import type { Queue } from '@klamm/client'
 import { type Simulation, simulate } from 'klamm/simulation'
 import { config } from '../queue/world.ts'
 import { demand } from '../violation.ts'
-import { raiseLevel, startingAtLevel } from './first-level.ts'
 import type { NamesResult } from './names.ts'
 import { faults, isOutage, persistently } from './scheduled.ts'
 
@@ -25,7 +24,6 @@ interface Told {
 export async function simulateInbox(seed: number, durationMs = 8_000): Promise<NamesResult> {
   const told: Told = { calls: 0, certain: new Set(), uncertain: new Set(), ids: [] }
   let simulation: Simulation | undefined
-  using _level = startingAtLevel([5, 7, 6][seed % 3]!)
   const failure = await simulate({ seed, faults, config, limit: '30m' }, world => {
     simulation = world
     return run(world, told, durationMs)
@@ -42,12 +40,7 @@ async function run(world: Simulation, told: Told, durationMs: number): Promise<v
   const partitions = seededRandom(`inbox ${seed}`).pick([1, 3])
   const queue = await persistently(world, () => kafka.queue<number>('mail', { partitions }))
   const endMs = clock.monotonicMs() + durationMs
-  const calling = Promise.all([
-    ...['a', 'b', 'c'].map(name => produce(world, queue, told, name, endMs)),
-    clock
-      .sleep(durationMs / 2)
-      .then(() => persistently(world, () => raiseLevel(kafka, seed % 6 === 0 ? 6 : 7))),
-  ])
+  const calling = Promise.all(['a', 'b', 'c'].map(name => produce(world, queue, told, name, endMs)))
   await Promise.race([calling, clock.sleep(durationMs)])
   await world.heal()
   await calling

@@ -7,7 +7,6 @@ import { KafkaError, type Queue } from '@klamm/client'
 import { type Simulation, simulate } from 'klamm/simulation'
 import { config, listAll } from '../queue/world.ts'
 import { demand } from '../violation.ts'
-import { startingAtLevel } from './first-level.ts'
 import type { NamesResult } from './names.ts'
 
 export const faults = ['killProcess', 'cutPower', 'restart', 'isolate', 'cutConnection'] as const
@@ -29,12 +28,7 @@ interface History {
   isUncertain: boolean
 }
 
-export async function simulateScheduled(
-  seed: number,
-  durationMs = 8_000,
-  level = seed % 3 === 0 ? 5 : 6,
-): Promise<NamesResult> {
-  using _level = startingAtLevel(level)
+export async function simulateScheduled(seed: number, durationMs = 8_000): Promise<NamesResult> {
   let run: Run | undefined
   const failure = await simulate({ seed, faults, config, limit: '30m' }, world => {
     run = new Run(world)

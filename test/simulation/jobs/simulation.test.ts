@@ -48,16 +48,13 @@ test('everyone who waits for a job is told of its end, across leader changes', a
   expect(calls).toBeGreaterThan(50)
 })
 
-test.each([5, 6])(
-  'concurrent changes of the delayed jobs of transactions do as told at level %i',
-  async level => {
-    const { failure, calls } = await simulateScheduled(4, undefined, level)
-    expect(failure).toBeUndefined()
-    expect(calls).toBeGreaterThan(50)
-  },
-)
+test('concurrent changes of the delayed jobs of transactions do as told', async () => {
+  const { failure, calls } = await simulateScheduled(4)
+  expect(failure).toBeUndefined()
+  expect(calls).toBeGreaterThan(50)
+})
 
-test('the records of Q.later reach the store once, across an upgrade and failures', async () => {
+test('the records of Q.later reach the store once, despite failures', async () => {
   const { failure, calls } = await simulateInbox(3, 5_000)
   expect(failure).toBeUndefined()
   expect(calls).toBeGreaterThan(10)

@@ -2,18 +2,11 @@
 
 import { InboxFeed } from '../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { Inbox } from '../../../packages/broker/src/schedule/inbox.ts'
-import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
 import { programOf } from '../admission/program.ts'
 import { compareWays, variantsOf } from '../admission/simulation.ts'
 import { simulateInbox } from '../jobs/inbox.ts'
-import { simulateScheduled } from '../jobs/scheduled.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method } from './mutation.ts'
-
-async function hunt(seed: number): Promise<Error | undefined> {
-  const { failure } = await simulateScheduled(seed, 5_000, 5)
-  return failure instanceof Violation && failure.invariant === 'JOB-25' ? failure : undefined
-}
 
 async function huntInInbox(seed: number): Promise<Error | undefined> {
   const { failure } = await simulateInbox(seed, 5_000)
@@ -22,18 +15,6 @@ async function huntInInbox(seed: number): Promise<Error | undefined> {
 
 export const scheduledJobMutations: readonly Mutation[] = [
   {
-    name: 'job-moved-by-each-caller',
-    what: 'each caller that changes a delayed job of a transaction copies it into the store (Klamm 0.3.0)',
-    hunt,
-    apply: () =>
-      method(Operations.prototype, 'enqueue', original => {
-        return function (this: Operations, partition, operation, outcomes, index) {
-          if ('job' in operation) Reflect.deleteProperty(operation.job as object, 'once')
-          original.call(this, partition, operation, outcomes, index)
-        }
-      }),
-  },
-  {
     name: 'inbox-not-awaited',
     what: 'a store answers before it has the committed jobs of `Q.later`',
     hunt: huntInInbox,
@@ -41,7 +22,7 @@ export const scheduledJobMutations: readonly Mutation[] = [
   },
   {
     name: 'inbox-owns-windows',
-    what: '`Q.later` decides about duplicates without its store (Klamm 0.5.0)',
+    what: '`Q.later` decides about duplicates without its store',
     hunt: async seed =>
       (await compareWays(programOf(seed, 40), variantsOf('later-headers/1'))).failure,
     apply: () => method(Inbox.prototype, 'usesOf', () => async keys => keys.map(() => 'reserved')),

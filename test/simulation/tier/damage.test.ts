@@ -256,28 +256,3 @@ test('a backup whose objects may not be read is not called verified', async () =
   reads.mockRestore()
   await verified(site)
 })
-
-test('before klamm.version 5, damage is reported, and no point is incomplete', async () => {
-  const site = await startSite({ configs: onDisk, replicas: [3] })
-  const images = Object.getPrototypeOf(site.cluster.running[0]?.quorum.image)
-  const { featureLevel } = images
-  const level = vi.spyOn(images, 'featureLevel').mockImplementation(function (this: unknown, name) {
-    return name === 'klamm.version' ? 4 : featureLevel.call(this, name)
-  })
-  onTestFinished(() => level.mockRestore())
-  await site.send(values)
-  await site.sleep(2_000)
-  harm(site, holding(site, values[100]))
-  await damaged(site)
-  site.cluster.crash(3, 'process')
-  await site.sleep(30_000)
-  expect(statuses(site)[0]).toMatchObject({
-    damage: expect.stringContaining('a repair needs klamm.version 5'),
-    problem: expect.stringContaining('has no leader'),
-  })
-  expect(keysOf(site, '.incomplete')).toEqual([])
-  level.mockRestore()
-  site.cluster.start(3)
-  await verified(site)
-  expect(await (await restored(site)).readUpTo(values.at(-1))).toEqual(values)
-})
