@@ -160,7 +160,6 @@ class IamClient {
       endpointType: 1,
       includeFencedBrokers: false,
       klammIncludeAutopilot: false,
-      klammLevelWait: null,
     }
     try {
       const response = await this.#connection.request(DescribeCluster, 0, body)

@@ -118,7 +118,10 @@ describe.each(releaseNames)('release %s', release => {
       const directory = join(scratch, 'features')
       await openAt(directory, recordedAtMs, async kafka => {
         // Later releases may add fields.
-        expect(await coordinatorContents(kafka)).toMatchObject(coordinators)
+        expect(await coordinatorContents(kafka)).toMatchObject({
+          ...coordinators,
+          features: { ...coordinators.features, 'klamm.version': 8 },
+        })
         const expected = release === '0.2.0' ? afterMigration(queues) : queues
         expect(await queueContents(kafka, jobIds)).toMatchObject(expected)
         await using mail = await kafka.queue('mail', { create: false })

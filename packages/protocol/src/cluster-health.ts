@@ -69,14 +69,3 @@ export interface HealthNotice {
 
 /** The cluster-wide config in which a recovery describes the writes that it may have lost. */
 export const recoveryGapConfig = 'klamm.recovery.gap'
-
-/** A client's report that one of its queues waits for a higher `klamm.version`. */
-export interface LevelWait {
-  readonly topic: string
-  readonly level: number
-  /** A clause in ASCII, such as "the declared schedulers do not run". */
-  readonly effect: string
-}
-
-/** How often a client repeats a `LevelWait`. */
-export const levelWaitRepeatMs = 20_000

@@ -31,7 +31,6 @@ const body = {
   endpointType: 1,
   includeFencedBrokers: false,
   klammIncludeAutopilot: false,
-  klammLevelWait: null,
 }
 
 test.each(['inline', 'worker'] as const)(

@@ -9,12 +9,10 @@ import {
   queueTopicConfigs,
 } from '@klamm/protocol'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { isTrue, numberOf } from '../config/topic-config.ts'
 import { storedAutopilot } from '../metadata/autopilot/stored.ts'
 import type { MetadataImage } from '../metadata/index.ts'
-import { klammVersion } from '../metadata/records/features.ts'
 import type { TopicSpec } from '../metadata/topics-on-demand.ts'
 
 const suffix = '.job-control'
@@ -29,7 +27,6 @@ export function controlTopicFor(
   name: string,
 ): TopicSpec | undefined {
   if (!name.endsWith(suffix) || topics?.length !== topicsOfQueue) return undefined
-  if (image.featureLevel(klammVersion) < levels.controlOnDemand) return undefined
   const queue = name.slice(0, -suffix.length)
   const [dead, events] = [deadLetterTopicOf(queue), `${queue}.job-events`]
   if (![queue, dead, events].every(own => topics.some(each => each.name === own))) return undefined

@@ -325,12 +325,3 @@ test('the in-flight window shrinks when the broker holds too many unfinished rec
   broker.shares.context.usage.unfinishedRecords += 1_000_000
   expect(await a.acquired(300)).toEqual(['0-99 x1'])
 })
-
-test('a broker that is still loading its metadata does not claim that share groups are disabled', async () => {
-  const broker = await ShareBroker.open()
-  broker.apply([{ kind: 'featureLevel', name: 'share.version', level: 0 }])
-  const open = async (id: string) => (await new TestMember(broker, id).fetch({})).errorCode
-  expect(errorNameOf(await open('a'))).toBe('UNSUPPORTED_VERSION')
-  broker.services.hasCaughtUp = () => false
-  expect(errorNameOf(await open('b'))).toBe('NONE')
-})

@@ -8,7 +8,7 @@ import type { ShareClient } from '../share/store-shares.ts'
 import { leaderEndpoints } from './leader-hints.ts'
 import type { BrokerServices } from './services.ts'
 
-export type ShareNeeds = Pick<BrokerServices, 'hasCaughtUp' | 'metadata' | 'partitions' | 'shares'>
+export type ShareNeeds = Pick<BrokerServices, 'metadata' | 'partitions' | 'shares'>
 
 export function shareRequestOf(
   needs: ShareNeeds,
@@ -26,7 +26,6 @@ export function shareRequestOf(
         return { topicId, partitionIndex, acknowledgementBatches }
       })
     }),
-    hasCaughtUp: needs.hasCaughtUp(),
     lookup: needs.partitions,
     mayRead: topicName => access.may('read', 'topic', topicName),
     injectedError,

@@ -67,10 +67,8 @@ export {
   clusterResource,
 } from './records/acl.ts'
 export {
-  deadLettersEnabled,
   hasRequiredLevels,
   missingLevels,
-  shareGroupsEnabled,
   supportedFeatures,
 } from './records/features.ts'
 export type * from './records/records.ts'

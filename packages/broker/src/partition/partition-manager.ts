@@ -459,5 +459,5 @@ function allTopicsAsCreated({ after }: MetadataChanges): MetadataChanges {
   const topics = [...after.topics.values()]
     .map(topic => ({ topicId: topic.id, before: undefined, after: topic }))
     .sort((a, b) => (a.topicId < b.topicId ? -1 : 1))
-  return { before: after, after, topics, brokers: [], configs: [], featuresChanged: false }
+  return { before: after, after, topics, brokers: [], configs: [] }
 }

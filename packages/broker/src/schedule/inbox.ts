@@ -28,8 +28,6 @@ export interface Place {
 
 /** The way from an inbox to its store, for one leader epoch. */
 export interface StoreFeed {
-  /** Whether the store decides when a deduplication window ends. */
-  readonly ownsWindows: boolean
   usesOf(keys: readonly Uint8Array[], signal: AbortSignal): Promise<KeyUse[]>
   placeOf(record: KeyedRecord, wallMs: number): Place
   /** Tells the store to catch up with the inbox from now on. Gives up after a short time. */
@@ -103,10 +101,6 @@ export class Inbox implements AsyncDisposable {
     }
     this.#announced ||= this.#feed.announce(this.#scope.signal).then(done, done)
     return this.#announced === true ? undefined : this.#announced
-  }
-
-  get storeOwnsWindows(): boolean {
-    return this.#feed.ownsWindows
   }
 
   /** Like `StoreFeed.usesOf`, once the store has the earlier records. Never rejects. */

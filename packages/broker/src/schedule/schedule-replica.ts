@@ -131,7 +131,7 @@ export class ScheduleReplica implements ScheduleHooks {
 
   #askStore(sent: Uint8Array): Promise<void> | undefined {
     const inbox = this.inbox()
-    if (!inbox?.storeOwnsWindows) return undefined
+    if (inbox === undefined) return undefined
     const check = this.#duplicateChecks.get(sent) ?? new DuplicateCheck(sent)
     this.#duplicateChecks.set(sent, check)
     return this.read(({ index }) => check.ask(inbox, index, this.#options.clock.wallMs()))
@@ -173,7 +173,7 @@ export class ScheduleReplica implements ScheduleHooks {
     // ids can be used again. The tombstones go before the producer's batch, so that they are
     // committed by the time the producer gets its response.
     const ended = checked.endedWindows.map(key =>
-      this.inbox()?.storeOwnsWindows ? keepingEarlier(cancellation(key)) : tombstone(key),
+      this.inbox() !== undefined ? keepingEarlier(cancellation(key)) : tombstone(key),
     )
     if (ended.length > 0) appendOwnRecords(this.partition, ended, 1, wallMs)
     return checked.batch

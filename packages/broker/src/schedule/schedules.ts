@@ -105,14 +105,14 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   }
 
   /** Must be called after the partition manager has received the same changes. */
-  publish({ topics, configs, featuresChanged }: MetadataChanges): void {
+  publish({ topics, configs }: MetadataChanges): void {
     this.#replicas.deleteStrays()
-    if (topics.length === 0 && configs.length === 0 && !featuresChanged) return
+    if (topics.length === 0 && configs.length === 0) return
     this.#targets.clear()
     for (const replica of this.#replicas.all()) {
       const { jobs, cron, blocked } = replica.indexer.index.counts
       // The topic may have become an inbox.
-      const mayMove = jobs > cron && (configs.length > 0 || featuresChanged)
+      const mayMove = jobs > cron && configs.length > 0
       if (blocked > 0 || mayMove) this.#replicas.wake(replica)
     }
   }

@@ -2,7 +2,7 @@
 // configs, rate limits and topic priorities.
 
 import { type ShareGroupConfig, shareGroupConfig } from '../config/share-group-config.ts'
-import { deadLettersEnabled, type MetadataImage } from '../metadata/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
 import { Priorities } from './core/priorities.ts'
 import { type Rate, RateLimiter, shareOfRate } from './core/rate-limit.ts'
 import type { ShareOptions } from './share-context.ts'
@@ -16,8 +16,7 @@ export interface RateLimit {
 }
 
 export function configOfGroup(groupId: string, { image, layers }: Options): ShareGroupConfig {
-  const config = shareGroupConfig(image().configs.of('group', groupId), layers())
-  return deadLettersEnabled(image()) ? config : { ...config, deadLetterTopic: undefined }
+  return shareGroupConfig(image().configs.of('group', groupId), layers())
 }
 
 export class ShareGroup {

@@ -6,7 +6,7 @@
 import { TaskScope, type Timer } from '@klamm/base/env'
 import { queueTopicConfigs } from '@klamm/protocol'
 import type { ShareState } from '../coordinator/share/core/share-state.ts'
-import { type MetadataChanges, shareGroupsEnabled } from '../metadata/index.ts'
+import type { MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { SharePartitionReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -125,14 +125,14 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     for (const each of this.#all()) each.timeSkipped(ms, renewedSinceMs)
   }
 
-  publish({ after, brokers, topics, configs, featuresChanged }: MetadataChanges): void {
+  publish({ after, brokers, topics, configs }: MetadataChanges): void {
     for (const { type, name } of configs) {
       if (type !== 'topic') continue
       if (after.configs.of(type, name).has(queueTopicConfigs.queueGroup))
         this.#queueTopics.add(name)
       else this.#queueTopics.delete(name)
     }
-    if (brokers.length + topics.length + configs.length === 0 && !featuresChanged) return
+    if (brokers.length + topics.length + configs.length === 0) return
     // The work below needs the new metadata. That metadata becomes current only after every
     // `publish` callback has returned, so defer the work to a microtask.
     void Promise.resolve().then(
@@ -178,7 +178,6 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
 
   #loadQueues(): void {
     const image = this.context.image()
-    if (!shareGroupsEnabled(image)) return
     for (const name of this.#queueTopics) {
       const topic = image.topics.byName(name)
       topic?.partitions.forEach((_, index) => {

@@ -9,7 +9,6 @@ import {
 } from '@klamm/protocol'
 import { shareBrokerConfig } from '../config/share-group-config.ts'
 import type { ReadMemory } from '../fetch/fetch-types.ts'
-import { shareGroupsEnabled } from '../metadata/index.ts'
 import {
   type AcknowledgementBatch,
   parseAcknowledgements,
@@ -45,8 +44,6 @@ export interface ShareRequest extends PartitionAccess {
   readonly client: ShareClient
   readonly epoch: number
   readonly isRenewAck: boolean
-  /** Whether the broker has loaded the current metadata since it started. */
-  readonly hasCaughtUp: boolean
   readonly partitions: readonly AcknowledgedPartition[]
   readonly fetch?: {
     readonly forgotten: readonly TopicPartition[]
@@ -167,12 +164,6 @@ export class ShareService {
   #begin(request: ShareRequest): ConnectedMember | ShareError {
     const { context } = this.#partitions
     const { groupId, memberId, epoch, partitions, fetch, signal } = request
-    // Skip the feature check on a starting broker, which may not know the feature level yet. Such a
-    // broker leads no partitions, so clients get a retriable error instead.
-    if (request.hasCaughtUp && !shareGroupsEnabled(context.image())) {
-      const message = 'share groups need the feature share.version; run `klamm cluster upgrade`'
-      return { error: 'UNSUPPORTED_VERSION', message }
-    }
     const problem = problemOf(request)
     if (problem !== undefined) return problem
     if (epoch === 0) this.#maxSessions = shareBrokerConfig(context.layers()).maxSessions

@@ -97,7 +97,6 @@ export async function describeClusterOnce(
     endpointType: 1,
     includeFencedBrokers: includeFenced,
     klammIncludeAutopilot: includeAutopilot,
-    klammLevelWait: null,
   }
   const response = await core.brokers.request(askedBrokerId ?? 'any', DescribeCluster, body, {
     signal,

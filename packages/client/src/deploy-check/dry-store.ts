@@ -1,11 +1,9 @@
 // The formats in which a definition reads its queue. There are no leaders and no producer here, so
 // nothing can be sent.
 
-import { newestLevel } from '@klamm/protocol/levels'
 import type { ClientCore } from '../core.ts'
 import type { QueueCode } from '../define/deploy-link.ts'
 import { jsonData, outputSerdeOver, serdeOf } from '../define/serdes.ts'
-import { ClusterLevel } from '../queue/common/cluster-level.ts'
 import { escapedTopicOf, isPlainName, topicsOf } from '../queue/common/topics.ts'
 import { definedSerde } from '../queue/definitions/defined-serdes.ts'
 import { definedOf } from '../queue/definitions/definitions.ts'
@@ -30,10 +28,9 @@ export function dryStoreOf(core: ClientCore, code: QueueCode, topic: string): Dr
   }
   const isOrdered = defined.hasState || defined.options.ordered
   const order = { isOrdered, isExpected: isOrdered === true, isDeclared: isOrdered === true }
-  const level = new ClusterLevel(core, newestLevel)
   const { version } = defined.options
   return {
-    context: { core, openCore: () => core, name, topics, level, isKlamm: true, version },
+    context: { core, openCore: () => core, name, topics, isKlamm: true, version },
     format: new JobFormat(parts, topic, order),
   }
 }

@@ -134,7 +134,6 @@ export class ClusterProblem {
       endpointType: 1,
       includeFencedBrokers: false,
       klammIncludeAutopilot: false,
-      klammLevelWait: null,
     }
     try {
       // Rejects unless the cluster is a Klamm cluster.

@@ -33,7 +33,6 @@ export function permissionsOf(user: UserContext): Promise<Permissions> {
       endpointType: 1,
       includeFencedBrokers: false,
       klammIncludeAutopilot: false,
-      klammLevelWait: null,
     }
     try {
       const options = { timeoutMs: optionalTimeoutMs }

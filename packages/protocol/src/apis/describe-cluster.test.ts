@@ -10,7 +10,6 @@ requestGoldens(
     endpointType: 2,
     includeFencedBrokers: true,
     klammIncludeAutopilot: false,
-    klammLevelWait: null,
   },
   { 0: '01 00', 1: '01 02 00', 2: '01 02 01 00' },
 )

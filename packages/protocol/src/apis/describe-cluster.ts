@@ -31,11 +31,7 @@ export const DescribeCluster = apiSchema({
     includeFencedBrokers: bool({ since: 2 }),
     /** Klamm only: asks for `klammAutopilot`. */
     klammIncludeAutopilot: bool({ tag: 10_000 }),
-    /** Klamm only: a `LevelWait`, which the broker adds to its notices. */
-    klammLevelWait: nullableStruct(
-      { topic: string(), level: int16(), effect: string() },
-      { tag: 10_001, default: null },
-    ),
+    // Earlier clients have used the tag 10_001.
   },
   response: {
     /** How long the client is throttled because of a quota violation, in ms. */

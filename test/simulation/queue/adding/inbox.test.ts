@@ -6,7 +6,6 @@ import { expect, test, vi } from 'vitest'
 import { InboxFeed } from '../../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { Inbox } from '../../../../packages/broker/src/schedule/inbox.ts'
 import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
-import { raiseLevel, startingAtLevel } from '../../jobs/first-level.ts'
 import { expectCounts, listAll, onStore } from '../world.ts'
 
 const hourMs = 3_600_000
@@ -154,10 +153,17 @@ test(
   }),
 )
 
-test('an upgrade moves the stored jobs once, and leaves cron schedules running', async () => {
-  using _level = startingAtLevel(5)
+test('a new inbox moves the stored jobs once, and leaves cron schedules running', async () => {
   await onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('q')
+    const target = (value: string) =>
+      kafka.admin().alterConfigs({
+        resources: [
+          { type: 'topic', name: 'q.later', configs: { 'klamm.schedule.target': value } },
+        ],
+      })
+    // With another target, it stores its jobs as it did below `klamm.version` 6.
+    await target('other')
     const [soon, late] = [at(world, 20_000), at(world, hourMs)]
     const adopted = (token: string) => ({
       ...late,
@@ -179,7 +185,7 @@ test('an upgrade moves the stored jobs once, and leaves cron schedules running',
     await queue.add('job', 7, reminder)
     const job = { id: 'copied', name: '', data: btoa('8'), dedup: 0, once: ['a', hourMs] as const }
     await queue[storeFor]('').operations.run(0, { op: 'add', job })
-    await raiseLevel(kafka, 6)
+    await target('q')
     const fresh = await world.client().queue<number>('q')
     expect(await fresh.cancel('n1199')).toBe('removed')
     for (const each of [queue, fresh]) expect((await each.getJobCounts()).delayed).toBe(1_202)

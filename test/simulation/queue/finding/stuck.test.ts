@@ -4,6 +4,8 @@ import type { Job, JobContext, JobOptions, Kafka, Queue, QueueOptions } from '@k
 import type { Simulation } from 'klamm/simulation'
 import { expect, test, vi } from 'vitest'
 import { StoreLeader } from '../../../../packages/broker/src/jobs/serving/store-leader.ts'
+import { kinds } from '../../../../packages/broker/src/jobs/state/keys.ts'
+import { closeStatistics } from '../../../../packages/broker/src/jobs/state/statistics.ts'
 import { explain } from '../../../../packages/inspect/src/explain/explain.ts'
 import { aborted, onStore } from '../world.ts'
 
@@ -233,9 +235,8 @@ test.for([10_000, 4 * minute])(
 )
 
 test(
-  'nothing hangs without statistics, and they begin for a backlog that nobody touches',
+  'an old store without statistics begins them for a backlog that nobody touches',
   onStore(async (kafka, world) => {
-    let keepsStatistics = false
     const leaders = new Set<StoreLeader>()
     const { change } = StoreLeader.prototype
     using _ = vi.spyOn(StoreLeader.prototype, 'change').mockImplementation(function (
@@ -243,10 +244,6 @@ test(
       work,
     ) {
       leaders.add(this)
-      this.store.rules = {
-        ...this.store.rules,
-        has: { ...this.store.rules.has, jobStatistics: keepsStatistics },
-      }
       return change.call(this, work)
     })
     const slow = await sceneOf(kafka, world, 'slow', {})
@@ -255,13 +252,13 @@ test(
     const idle = await sceneOf(kafka, world, 'idle', {})
     await cases['paused-worker']?.[2](idle)
     await world.clock.sleep(7 * minute)
-    expect((await slow.queue.getSummary()).stuck).toBeUndefined()
-    keepsStatistics = true
-    for (const leader of leaders)
-      leader.setRules({
-        ...leader.store.rules,
-        has: { ...leader.store.rules.has, jobStatistics: keepsStatistics },
+    for (const leader of leaders) {
+      leader.change(store => {
+        store.rows.deleteAll(kinds.statistics)
+        closeStatistics(store)
       })
+    }
+    expect((await slow.queue.getSummary()).stuck).toBeUndefined()
     await world.clock.sleep(6 * minute)
     expect((await idle.queue.getSummary()).stuck).toEqual({ reason: 'unclaimed', jobs: 3 })
   }),

@@ -130,10 +130,6 @@ export class ShareBroker {
 
   static async open(groupConfigs: Configs = {}): Promise<ShareBroker> {
     const broker = new ShareBroker(await openReplica())
-    broker.apply([
-      { kind: 'featureLevel', name: 'share.version', level: 2 },
-      { kind: 'featureLevel', name: 'klamm.version', level: 3 },
-    ])
     broker.configure('group', 'jobs', groupConfigs)
     broker.configure('topic', 'dlq.jobs', { 'errors.deadletterqueue.group.enable': true })
     broker.configure('topic', 'jobs.later', { 'klamm.schedule.target': 'jobs' })

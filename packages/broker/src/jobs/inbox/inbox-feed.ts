@@ -12,9 +12,7 @@ import {
   textHeader,
 } from '@klamm/protocol'
 import { addedHeader, jobLimits } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
-import { klammVersion } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { KeyUse } from '../../schedule/core/batch-admission.ts'
 import type { Place, StoreFeed } from '../../schedule/inbox.ts'
@@ -65,10 +63,6 @@ export class InboxFeed implements StoreFeed {
     await this.#send(0, () => [], announceMs, signal)
   }
 
-  get ownsWindows(): boolean {
-    return this.#services.image().featureLevel(klammVersion) >= levels.storeOwnsIds
-  }
-
   async usesOf(keys: readonly Uint8Array[], signal: AbortSignal): Promise<KeyUse[]> {
     const ids = keys.map(key => Buffer.from(key).toString())
     const all = await holdersOf(this.#services, this.#topic, ids, signal)
@@ -88,7 +82,7 @@ export class InboxFeed implements StoreFeed {
   ): Promise<boolean> {
     const count = this.#count
     const all = records.map(each => ({ ...each, item: this.#itemOf(offset, each) }))
-    const unique = count > 1 && this.ownsWindows ? all.filter(each => each.item.isDeduplicated) : []
+    const unique = count > 1 ? all.filter(each => each.item.isDeduplicated) : []
     if (unique.length > 0) {
       const ids = unique.map(each => each.item.key)
       const found = await holdersOf(this.#services, this.#topic, ids, signal)
@@ -156,7 +150,7 @@ export class InboxFeed implements StoreFeed {
       produced: { ...produced, job: { ...job, runAt, dedup }, isFromOldClient, isScheduled: true },
       note: noteOffset === undefined ? undefined : [this.#partition.partitionIndex, noteOffset],
       isDeduplicated: hasWindow && job.id === key && !isFromOldClient,
-      windowMs: this.ownsWindows && mayBeJobId(record.key) ? windowMs : undefined,
+      windowMs: mayBeJobId(record.key) ? windowMs : undefined,
       ageMs: Math.floor(this.#services.clock.wallMs()) - record.timestamp,
       token: adoption?.token,
       error: headerText(record.headers, jobHeaders.error)?.slice(0, jobLimits.errorLength),

@@ -22,7 +22,6 @@ export interface MetadataChanges {
   readonly brokers: readonly (Change<BrokerImage> & { readonly brokerId: number })[]
   /** Resources whose dynamic configs differ. */
   readonly configs: readonly { readonly type: ConfigResourceType; readonly name: string }[]
-  readonly featuresChanged: boolean
 }
 
 export function changesBetween(before: MetadataImage, after: MetadataImage): MetadataChanges {
@@ -38,7 +37,6 @@ export function changesBetween(before: MetadataImage, after: MetadataImage): Met
       const resource = difference.after ?? difference.before
       return resource === undefined ? [] : [{ type: resource.type, name: resource.name }]
     }),
-    featuresChanged: before.features !== after.features,
   }
 }
 

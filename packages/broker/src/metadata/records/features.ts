@@ -76,11 +76,3 @@ export function supportsLevel(
   const range = ranges.find(each => each.name === name)
   return (range?.minLevel ?? 0) <= level && level <= (range?.maxLevel ?? 0)
 }
-
-export function shareGroupsEnabled(image: Levels): boolean {
-  return image.featureLevel(shareVersion) >= 1
-}
-
-export function deadLettersEnabled(image: Levels): boolean {
-  return image.featureLevel(shareVersion) >= 2
-}

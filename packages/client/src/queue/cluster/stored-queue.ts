@@ -9,7 +9,6 @@ import { errorOf } from '../../admin/results.ts'
 import { type AdminCallOptions, settleOne } from '../../admin/retry-loop.ts'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
-import { ClusterLevel } from '../common/cluster-level.ts'
 import {
   escapedTopicOf,
   isPlainName,
@@ -29,7 +28,6 @@ export interface QueueContext {
   readonly name: string
   readonly topics: QueueTopics
   readonly isKlamm: boolean
-  readonly level: ClusterLevel
   /** The option `version` of the `Queue` object. */
   readonly version?: number | undefined
 }
@@ -60,21 +58,17 @@ export async function findQueue(
   // rejects Metadata requests until it is ready.
   const { events } = await statesOf(core, name, { events: topicsOf(asked).events }, { signal })
   const topics = topicsOf(!isPlainName(name) || exists(events) ? asked : name)
-  return { core, name, topics, ...(await clusterKind(core, signal)) }
+  return { core, name, topics, isKlamm: await isKlammCluster(core, signal) }
 }
 
 /** The `klamm.version` that queues and subscriptions rely on. It is checked only here. */
 const requiredLevel = 8
 
 /** Throws ERR_UNSUPPORTED_VERSION if the cluster does not support queues. */
-async function clusterKind(
-  core: ClientCore,
-  signal: AbortSignal | undefined,
-): Promise<Pick<QueueContext, 'isKlamm' | 'level'>> {
+async function isKlammCluster(core: ClientCore, signal: AbortSignal | undefined): Promise<boolean> {
   const features = await describeFeatures(core, { signal })
   const levelOf = (feature: string) => features.find(({ name }) => name === feature)?.level
-  const level = levelOf('klamm.version')
-  const isKlamm = level !== undefined
+  const isKlamm = levelOf('klamm.version') !== undefined
   const required = { ...(isKlamm && { 'klamm.version': requiredLevel }), 'share.version': 2 }
   for (const [feature, least] of Object.entries(required)) {
     const actual = levelOf(feature) ?? 0
@@ -85,7 +79,7 @@ async function clusterKind(
     const problem = `queues require ${feature} level ${least}, but the cluster has level ${actual}`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
   }
-  return { isKlamm, level: new ClusterLevel(core, level ?? 0) }
+  return isKlamm
 }
 
 /** Uses a single Metadata response, so that all topic states are from the same moment. */

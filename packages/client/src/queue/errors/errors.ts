@@ -1,7 +1,6 @@
 // The queue's own errors.
 
 import { holdText, type StepHold } from '@klamm/protocol/job-holds'
-import { levels } from '@klamm/protocol/levels'
 import { KafkaError } from '../../errors.ts'
 import { asError } from './thrown.ts'
 
@@ -9,12 +8,6 @@ export { UnrecoverableError } from './unrecoverable.ts'
 
 export function needsKlamm(feature: string): KafkaError {
   const message = `${feature} needs a Klamm cluster, but the brokers are Apache Kafka`
-  return new KafkaError('ERR_UNSUPPORTED_VERSION', message)
-}
-
-export function needsLevel(level: keyof typeof levels, feature: string): KafkaError {
-  const advice = 'update all brokers, run klamm cluster upgrade, and try again after 5 s'
-  const message = `${feature} needs klamm.version ${levels[level]}; ${advice}`
   return new KafkaError('ERR_UNSUPPORTED_VERSION', message)
 }
 

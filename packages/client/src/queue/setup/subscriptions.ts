@@ -2,7 +2,6 @@
 
 import { Metadata, zeroUuid } from '@klamm/protocol'
 import type { JobOperation, JobOperations, StoreSummary } from '@klamm/protocol/jobs'
-import { levels } from '@klamm/protocol/levels'
 import {
   type EventHandlers,
   parseSubscriptionQueue,
@@ -10,6 +9,7 @@ import {
   subscriptionQueueOf,
   type TopicPosition,
 } from '@klamm/protocol/subscriptions'
+import { describeFeatures } from '../../admin/features.ts'
 import { fetchOffsets } from '../../admin/group-offsets.ts'
 import { errorOf } from '../../admin/results.ts'
 import { settleOne } from '../../admin/retry-loop.ts'
@@ -17,14 +17,11 @@ import { listOffsets, type OffsetSpec } from '../../admin/topic-offsets.ts'
 import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
 import { mustBe } from '../../option-checks.ts'
-import { reportLevelWait } from '../cluster/level-waits.ts'
 import type { QueueContext } from '../cluster/stored-queue.ts'
-import { ClusterLevel } from '../common/cluster-level.ts'
 import { checkQueueName, escapedTopicOf, topicsOf } from '../common/topics.ts'
 import { buildOf } from '../definitions/definitions.ts'
-import { hasCode, isDenied, needsLevel } from '../errors/errors.ts'
+import { hasCode, isDenied } from '../errors/errors.ts'
 import { Operations } from '../store/operations.ts'
-import { warnOf } from './declaring.ts'
 import { deleteQueue, listQueues } from './setup.ts'
 import { leadersOf, summariesOf } from './upkeep.ts'
 
@@ -83,7 +80,7 @@ export interface SubscriptionInfo {
   readonly partitions: readonly Readonly<Record<'partition' | 'offset' | 'end' | 'lag', number>>[]
 }
 
-/** What a build declares from `klamm.version` 8 on. */
+/** What a build declares beside its handlers. */
 export type Declared = Pick<EventHandlers, 'known' | 'skips' | 'deliversLate' | 'deadHoldsKey'>
 
 export interface SubscribeRequest {
@@ -96,75 +93,33 @@ export interface SubscribeRequest {
   /** The name for records without the header. */
   readonly unnamed?: string | undefined
   readonly declared?: Declared | undefined
-  /** While this holds, `declared` is sent once the cluster has its level. */
-  isOpen?(): boolean
 }
 
 /** The bit of Read in a topic's authorized operations. */
 const readBit = 1 << 3
 const parallelDescriptions = 16
-const amendIntervalMs = 2_000
 
-/** Marks the group's offsets as the start of a subscription that waits for its level. */
-export const keptStartMetadata = 'klamm.subscription.start'
+/** Below `klamm.version` 7, clients stored a subscription's start as offsets with this metadata. */
+const keptStartMetadata = 'klamm.subscription.start'
 
-/**
- * The brokers check the same, but only after the queue has been created. Resolves with false if the
- * subscription has to wait for its level.
- */
-export async function checkMaySubscribe(
-  core: ClientCore,
-  topic: string,
-  mayWait = false,
-): Promise<boolean> {
+/** The brokers check the same, but only after the queue has been created. */
+export async function checkMaySubscribe(core: ClientCore, topic: string): Promise<void> {
   const { mayRead } = await requireTopic(core, topic)
-  const level = new ClusterLevel(core, 0)
-  const hasLevel = await level.reaches(levels.subscriptions)
-  if (!hasLevel && !(mayWait && level.has('stores'))) {
-    if (level.current > 0) throw needsLevel('subscriptions', `subscribing to the topic ${topic}`)
+  if (!(await describeFeatures(core, {})).some(({ name }) => name === 'klamm.version')) {
     const message = `subscribing to the topic ${topic} needs a Klamm cluster; use a consumer`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', message)
   }
-  if (mayRead) return hasLevel
+  if (mayRead) return
   const message = `not authorized to subscribe: it needs Read on the topic ${topic}`
   throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic })
 }
 
 /** Call after the queue has been opened, and before its worker starts. */
 export async function subscribe(core: ClientCore, request: SubscribeRequest): Promise<void> {
-  const { topic, name, events, unnamed, declared } = request
+  const { topic, name, from, events, unnamed, declared } = request
   const context = contextOf(core, topic, name)
-  const basic = { build: events && buildOf(events, declared), events, unnamed }
-  const handlers = { ...basic, ...declared }
-  if (declared === undefined || (await context.level.reaches(levels.deploys))) {
-    try {
-      return await declare(context, request, handlers)
-    } catch (error) {
-      // The leader may not know of the upgrade yet. Any other refusal is repeated below.
-      if (!hasCode(error, 'ERR_INVALID_ARGUMENT')) throw error
-    }
-  }
-  await declare(context, request, basic)
-  if (declared?.deliversLate)
-    reportLevelWait(context, 'deploys', 'events without a handler are skipped', request.isOpen)
-  if (declared?.deadHoldsKey)
-    warnOf(context, 'deadLetterHoldsKey has no effect until klamm.version 8')
-  core.scope.spawn('completing a subscription after an upgrade', async signal => {
-    const amend = async (): Promise<boolean> =>
-      (await context.level.reaches(levels.deploys, signal)) &&
-      (await run(context, { op: 'subscribe', handlers, amends: true }))
-    // The wait was reported above, and the subscription's worker logs an outage.
-    do await (core.env.clock.background ?? core.env.clock).sleep(amendIntervalMs, signal)
-    while (request.isOpen?.() && !(await amend().catch(() => false)))
-  })
-}
-
-async function declare(
-  context: QueueContext,
-  { topic, name, from }: SubscribeRequest,
-  handlers: EventHandlers,
-): Promise<void> {
-  const { core } = context
+  const build = events && buildOf(events, declared)
+  const handlers: EventHandlers = { build, events, unnamed, ...declared }
   // A restart does not depend on the topic's leaders.
   if (await run(context, { op: 'subscribe', handlers })) return
   const kept = await keptStartOf(context)
@@ -180,7 +135,7 @@ async function declare(
 }
 
 /** By partition; undefined if none is kept. Rejects if a consumer has committed to the group. */
-export async function keptStartOf({ core, name }: QueueContext): Promise<number[] | undefined> {
+async function keptStartOf({ core, name }: QueueContext): Promise<number[] | undefined> {
   const partitions = (await fetchOffsets(core, { groupId: name })).flatMap(each => each.partitions)
   const kept: number[] = []
   for (const { partition, offset, metadata } of partitions) {
@@ -214,8 +169,6 @@ export async function settlePassedOver(
 ): Promise<number> {
   const context = contextOf(core, topic, name)
   await summaryOf(context)
-  if (!(await context.level.reaches(levels.deploys)))
-    throw needsLevel('deploys', 'remembering passed-over events')
   using leaders = await leadersOf(context)
   return (await new Operations(leaders).run(0, { op: 'passedOver', ...request })).count
 }
@@ -305,8 +258,8 @@ export async function listSubscriptions(
 export function contextOf(core: ClientCore, topic: string, subscription: string): QueueContext {
   const name = subscriptionQueueOf(topic, subscription)
   checkQueueName(name)
-  const [topics, level] = [topicsOf(escapedTopicOf(name)), new ClusterLevel(core, levels.stores)]
-  return { core, openCore: () => core, name, topics, isKlamm: true, level }
+  const topics = topicsOf(escapedTopicOf(name))
+  return { core, openCore: () => core, name, topics, isKlamm: true }
 }
 
 async function summaryOf(

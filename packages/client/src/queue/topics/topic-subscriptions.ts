@@ -17,7 +17,6 @@ import {
   settlePassedOver,
   subscribe,
 } from '../setup/subscriptions.ts'
-import { subscribeLater } from '../setup/waiting-subscription.ts'
 import { ThreadPool } from '../working/threads/thread-pool.ts'
 
 /** The definition of a subscription's queue. It also closes those of earlier hot reloads. */
@@ -50,16 +49,11 @@ export class TopicSubscriptions {
   async start(queue: Definition, request: Request): Promise<void> {
     const wasOpen = this.#queues.has(request.name)
     warnOfSeconds({ core: this.#core, name: request.name }, 'from', request.from)
-    const hasLevel = await checkMaySubscribe(this.#core, this.#topic, true)
+    await checkMaySubscribe(this.#core, this.#topic)
     await queue.open()
     this.#queues.set(request.name, queue)
     try {
-      const isOpen = (): boolean => this.#queues.has(request.name)
-      await (hasLevel ? subscribe : subscribeLater)(this.#core, {
-        ...request,
-        topic: this.#topic,
-        isOpen,
-      })
+      await subscribe(this.#core, { ...request, topic: this.#topic })
     } catch (error) {
       if (!wasOpen || !hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
       // Another process has deleted the subscription since its queue was opened.

@@ -184,7 +184,6 @@ async function probe(user: UserContext, brokerId: number): Promise<Probe | undef
       endpointType: 1,
       includeFencedBrokers: true,
       klammIncludeAutopilot: true,
-      klammLevelWait: null,
     }
     const response = await core.brokers.request(brokerId, DescribeCluster, body, options)
     const roundTripMs = clock.monotonicMs() - startMs

@@ -72,8 +72,7 @@ export function writeMissedEvents(store: Store): boolean {
   const { events } = meta
   if (events?.missed === undefined) return false
   const { missed } = events
-  const lists: string[] = [kinds.completed, kinds.cancelled]
-  if (store.rules.has.deadEvents) lists.push(kinds.dead)
+  const lists: string[] = [kinds.completed, kinds.cancelled, kinds.dead]
   saveMeta(store)
   while (hasRoom(store)) {
     const kind = missed.key.slice(0, 1)

@@ -99,8 +99,7 @@ export function applyForwarded(store: Store, source: string, message: Forwarded)
   // No record becomes a job before the store has all cancellations. The sender tries again.
   const isEarly = store.meta.upgrade === 'state' && items.some(({ is }) => is === 'job')
   // Nor do the jobs of `Q.later` overtake those that have left it before the upgrade.
-  const mustWait =
-    items[0]?.is === 'scheduled' && (store.meta.upgrade !== undefined || !store.rules.has.admission)
+  const mustWait = items[0]?.is === 'scheduled' && store.meta.upgrade !== undefined
   if (!isEarly && !mustWait) {
     for (const item of items) if (item.offset >= position) applyItem(store, source, item)
     position = Math.max(position, message.end)
@@ -120,9 +119,9 @@ function applyItem(store: Store, source: string, item: ForwardedItem): void {
   else report(store, item)
 }
 
-/** A store that owns the windows needs only those from before the upgrade of its queue. */
+/** A store owns the windows, and needs only those from before the upgrade of its queue. */
 function copyWindow(store: Store, id: string, untilMs: number): void {
-  if (store.rules.has.storeOwnsIds && store.meta.upgrade === undefined) return
+  if (store.meta.upgrade === undefined) return
   writeFact(store, 'window', id, true, untilMs)
 }
 

@@ -21,7 +21,7 @@ export const oldClients: OldClients<Store> = {
   progressed: (store, job, value) => writeEvent(store, job, { type: 'progress', value }),
   ended(store, job, { state, result, error }) {
     if (state === 'cancelled') endNote(store, job, false)
-    if (store.meta.events === undefined || (state === 'dead' && !store.rules.has.deadEvents)) return
+    if (store.meta.events === undefined) return
     writeEvent(store, job, { type: state, value: result, error })
   },
   upkeep: writeMissedEvents,
