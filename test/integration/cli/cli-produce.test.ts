@@ -51,11 +51,14 @@ test('bytes pass unchanged through produce and consume', async () => {
 })
 
 test('UTF-16 is rejected before a topic is created, unless the input is declared binary', async () => {
-  const input = 'a\0\n\0b\0\n\0'
-  const rejected = await produce(input, 'wide')
+  const input = Buffer.from('\uFEFFa\nb\n', 'utf16le')
+  const rejected = await produce(Readable.from([input]), 'wide')
   expect(rejected).toMatchObject({ code: 1, err: expect.stringMatching(/^klamm: .*UTF-16LE.*\n$/) })
-  expect((await produce(input, 'wide', '--binary')).err).toContain('created topic wide')
-  expect(await stored('wide')).toBe(`${input}\n`)
+  expect((await produce(Readable.from([input]), 'wide', '--binary')).err).toContain(
+    'created topic wide',
+  )
+  const consume = startKlamm([...brokers, 'consume', 'wide', '--from', 'start', '--exit'])
+  expect((await finished(consume)).out).toEqual(Buffer.concat([input, Buffer.from('\n')]))
 })
 
 test('-K splits at the first separator, skips blank lines and stops at a line without one', async () => {
