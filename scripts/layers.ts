@@ -127,12 +127,12 @@ const nodeImporters: readonly Permission[] = [
     why: 'they only format values, test their types, and raise a limit on listeners',
   },
   {
-    files: ['packages/client/src/queue/steps/{legacy/step-errors,step-function}.ts'],
-    why: 'comparing values, and telling whether code runs inside a step',
+    files: ['packages/client/src/queue/steps/step-function.ts'],
+    why: 'telling whether code runs inside a step',
   },
   {
     files: [
-      'packages/client/src/queue/steps/{legacy/ended-runs,limiter-slots,signal-readers,step-call}.ts',
+      'packages/client/src/queue/steps/{limiter-slots,signal-readers,step-call}.ts',
       'packages/client/src/deploy-check/dry-runs.ts',
       'packages/client/src/queue/working/{job-effects,job-scope,threads/thread-calls}.ts',
     ],

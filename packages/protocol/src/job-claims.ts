@@ -102,7 +102,7 @@ export interface ClaimJobsBody {
   readonly build?: number | undefined
   /**
    * When the worker started, in µs, which also tells it from the others. Only a worker that sends
-   * it gets exact jobs. Needs `klamm.version` 7.
+   * it gets marked jobs. Needs `klamm.version` 7.
    */
   readonly since?: number | undefined
   /** Repeating an outcome is safe. */
@@ -162,7 +162,7 @@ export interface ClaimedJob extends JobPayload<JobData> {
   /** The steps that have an undo but no result, as after a crash in their functions. */
   readonly interrupted?: readonly string[] | undefined
   /**
-   * From level 8, for the undos of a job that is not exact: the `order` of the last end after which
+   * From level 8, for the undos of an unmarked job: the `order` of the last end after which
    * its handler has called a step or has thrown at once. An outcome sets it.
    */
   readonly passed?: number | undefined

@@ -42,6 +42,6 @@ test('a thread has the schemas, middleware, defaults and serializer of its defin
 test('without a definition, a module exports its error classes', async () => {
   await using cluster = await testCluster({ durability: 'memory' })
   await using queue = await cluster.client().queue('payments')
-  queue.worker(new URL('../queue-handlers/listed-errors.ts', import.meta.url), { replay: 'exact' })
+  queue.worker(new URL('../queue-handlers/listed-errors.ts', import.meta.url))
   expect(await (await queue.add('pay', 1)).waitUntilFinished()).toBe(true)
 })

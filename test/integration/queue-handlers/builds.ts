@@ -5,9 +5,9 @@ import type { Job, JobContext } from '@klamm/client'
 
 export default async function ({ name, data }: Job<string>, { step }: JobContext): Promise<string> {
   if (name === 'borrow') {
-    const charged = await step.run('charge', () => 12, { undo() {} })
-    const ship = step.run('ship', () => Promise.reject(new Error('declined')))
-    return await ship.finally(() => appendFileSync(data, `released ${charged};`))
+    step.onRunEnd(() => appendFileSync(data, 'released;'))
+    await step.run('charge', () => 12, { undo() {} })
+    return await step.run('ship', () => Promise.reject(new Error('declined')))
   }
   const build = readFileSync(data, 'utf8')
   const first = build !== 'old' && step.patched('pay') ? 'pay' : 'charge'

@@ -1,4 +1,4 @@
-// An exact definition, and its handlers for a worker with threads.
+// A definition with steps, and its handlers for a worker with threads.
 
 import { defineQueue, typed } from '@klamm/client/queue'
 
@@ -6,7 +6,6 @@ class Declined extends Error {}
 const decline = () => Promise.reject(new Declined())
 
 export const options = {
-  replay: 'exact',
   attempts: 1,
   jobs: { order: { signals: { go: typed<URL>() } }, child: {} },
 } as const

@@ -13,7 +13,7 @@ export default async function handle(job: Job, { step }: JobContext): Promise<vo
   const all = Array.from({ length: job.name === 'long' ? 900 : 6 }, (_, i) =>
     job.name === 'wait'
       ? step.withLimit(limit, () => step.sleep(`${i}`, 10))
-      : limit(() => step.run(`${i}`, () => work(i))),
+      : step.withLimit(limit, () => step.run(`${i}`, () => work(i))),
   )
   await (job.name === 'race' ? Promise.race(all) : Promise.all(all))
 }

@@ -25,7 +25,7 @@ test('jobs keep their branches, and outlast a build that throws in their replay'
   await using queue = await cluster.client().queue<string>('orders', { attempts: 1 })
   const file = join(directory, 'build')
   const ids = ['old', 'new', 'decline']
-  queue.worker(handler, { replay: 'exact', concurrency: 1 }).on('failed', () => {})
+  queue.worker(handler, { concurrency: 1 }).on('failed', () => {})
   for (const jobId of ids) {
     writeFileSync(file, jobId)
     await queue.add(jobId, file, { jobId })
@@ -43,10 +43,10 @@ test('jobs keep their branches, and outlast a build that throws in their replay'
   expect(ends).toEqual(['charge', 'pay', expect.stringContaining('declined')])
 })
 
-test('without exact replay, the run for the undos leaves its finally block', async () => {
+test('the run for the undos returns its resources', async () => {
   await using queue = await cluster.client().queue<string>('loans', { attempts: 1 })
   const file = join(directory, 'pool')
   queue.worker(handler, { concurrency: 1 }).on('failed', () => {})
   await expect((await queue.add('borrow', file)).waitUntilFinished()).rejects.toThrow('declined')
-  await expect.poll(() => readFileSync(file, 'utf8'), wait).toBe('released 12;released 12;')
+  await expect.poll(() => readFileSync(file, 'utf8'), wait).toBe('released;released;')
 })

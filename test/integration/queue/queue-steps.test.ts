@@ -81,7 +81,7 @@ test('a job that only seems to wait is woken if another job ends its thread', as
 test.each(seeds(1))(
   'module handler %i takes the same path wherever its thread ends',
   async seed => {
-    const program = programOf(seededRandom(seed))
+    const program = { ...programOf(seededRandom(seed)), writesOnlyInSteps: true }
     const kafka = cluster.client()
     await using children = await kafka.queue<boolean>(childQueue, queueOptions)
     await using queue = await kafka.queue<ProgramJob>('programs', {
@@ -113,9 +113,9 @@ test.each(seeds(1))(
   120_000,
 )
 
-test('a slow exact replay in a thread is held, calls onRunEnd, and wakes its job', async () => {
+test('a slow replay in a thread is held, calls onRunEnd, and wakes its job', async () => {
   await using queue = await cluster.client().queue('slow-replay', { attempts: 1 })
-  queue.worker(moduleOf('slow-replay'), { replay: 'exact', concurrency: 1 })
+  queue.worker(moduleOf('slow-replay'), { concurrency: 1 })
   const { id } = await queue.add('a', 1)
   await expect
     .poll(() => queue.getJob(id), { timeout: 60_000 })

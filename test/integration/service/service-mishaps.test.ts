@@ -123,11 +123,11 @@ test("a backup trusts a preload's default CAs, and else names the remedy", async
   expect(await outputOf(program, '', '')).toMatch(/certificate.*KLAMM_THREAD_PRELOADS=true/)
 })
 
-test('a branch that replaces the error of its ended run does not end the process', async () => {
+test('a branch of a run that has ended gets no error, and no global is patched', async () => {
   const program = `import { setTimeout as sleep } from 'node:timers/promises'
     const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
     const queue = await broker.client().queue('orders', { backoff: false })
-    const warned = new Promise(resolve => process.on('warning', resolve))
+    const { emit } = process
     let thrown
     const failed = new Promise(resolve => { thrown = resolve })
     queue.worker(async (job, { step }) => {
@@ -144,31 +144,8 @@ test('a branch that replaces the error of its ended run does not end the process
       await step.run('flaky', () => job.attemptsMade > 0 || JSON.parse('{'))
       return await branch
     }).on('failed', thrown)
-    console.log(await (await queue.add('a', 1)).waitUntilFinished(), (await warned).code)
-    process.on('unhandledRejection', error => console.log(error.message))
-    Promise.reject(new Error('unrelated'))
+    console.log(await (await queue.add('a', 1)).waitUntilFinished(), process.emit === emit)
     await broker.close()`
-  expect(await outputOf(program)).toBe('done KLAMM_ABANDONED_BRANCH\nunrelated\n')
+  expect(await outputOf(program)).toBe('done true\n')
 })
 
-test('a branch may read ctx.step late, and a run hides one rejection per rejected call', async () => {
-  const program = `
-    const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
-    const queue = await broker.client().queue('orders', { attempts: 1 })
-    const [failed, warned] = [Promise.withResolvers(), Promise.withResolvers()]
-    process.on('warning', warned.resolve).on('unhandledRejection', error => {
-      console.log(error.message)
-      broker.close()
-    })
-    queue.worker(async (job, ctx) => {
-      void (async () => {
-        await failed.promise
-        try { await ctx.step.run('late', () => 1) } catch { throw new Error('wrapped') }
-      })()
-      const { step } = ctx
-      warned.promise.then(() => { throw new Error('of a pool') })
-      await step.run('broken', () => JSON.parse('{'))
-    }).on('failed', failed.resolve)
-    await queue.add('a', 1)`
-  expect(await outputOf(program)).toBe('of a pool\n')
-})

@@ -44,8 +44,11 @@ async function sleeping(queue: ReturnType<typeof define>, handler = charging('ch
   return queue
 }
 
+/** The tests share a cluster, so each ignores the queues of the others. */
+const here = () => ({ against: kafka, otherQueues: [/./] })
+
 async function linesOf(entry: DeployBuild[number], options: object = {}): Promise<string> {
-  const { text } = await checkDeploy([entry], { against: kafka, allow: () => true, ...options })
+  const { text } = await checkDeploy([entry], { ...here(), allow: () => true, ...options })
   return text
     .split('\n')
     .flatMap(line => /^\S+ {2}(.*)/.exec(line)?.[1] ?? [])
@@ -56,10 +59,10 @@ test('a renamed step fails the check, also in a job that is being undone, and no
   const queue = await sleeping(define('rename'), undefined, 2)
   await queue.cancel('é1')
   const before = [await queue.getJob('é0'), await queue.getJob('é1')]
-  expect(await checkDeploy([[queue, charging('charge')]], { against: kafka })).toMatchObject({
+  expect(await checkDeploy([[queue, charging('charge')]], here())).toMatchObject({
     jobs: 2,
   })
-  const error = await checkDeploy([[queue, charging('pay')]], { against: kafka }).catch(
+  const error = await checkDeploy([[queue, charging('pay')]], here()).catch(
     error => error,
   )
   expect(error.message).toMatch(/rename {2}held \(2\): .*"charge"/)
@@ -88,18 +91,13 @@ test('handlers that throw, hang or cannot be replayed are findings', async () =>
   for (const module of ['./module.js', queue.threadHandler(same as never)])
     expect(await linesOf([queue, module])).toMatch(/^unchecked.*thread/)
   const adding = after((_, { step }) => step.run('new', effect))
-  expect(await linesOf([define('odd', { addedSteps: ['new'] }), adding])).toMatch(/^unchecked/)
+  expect(await linesOf([queue, adding])).toMatch(/^held.*new step "new"/)
   const patched = after((job, context) => Object(context.step).patched('p') && adding(job, context))
   expect(await linesOf([queue, patched])).toBe('')
   expect(await linesOf([define('odd', {}, { data: data.refine(() => false) }), same])).toMatch(
     /^unchecked/,
   )
   expect(await linesOf([define('odd', {}, { data: z.number() }), same])).toMatch(/^held/)
-  expect(effect).not.toHaveBeenCalled()
-  const old = await sleeping(define('old', { defaults: undefined }), (_, { step }) =>
-    step.sleep('s', '1d'),
-  )
-  await expect(checkDeploy([[old, effect]], { against: kafka })).rejects.toThrow(/unchecked \(1\)/)
   expect(effect).not.toHaveBeenCalled()
 })
 
@@ -207,7 +205,7 @@ test('a lost handler of an event fails the check, unless skip lists it', async (
   await (await topic.subscribe('billing', both)).close()
   for (const name of ['refunded', 'viewed', 'refunded', 'placed'] as const)
     await topic.publish(name, new Date())
-  const check = (billing: object) => checkDeploy([[topic, { billing }]], { against: kafka })
+  const check = (billing: object) => checkDeploy([[topic, { billing }]], here())
   expect((await check(both)).jobs).toBe(4)
   await expect(check({ placed: effect })).rejects.toThrow(/skipped \(2\): "refunded"/)
   expect((await check([{ placed: effect }, { skip: ['refunded'] }])).text).toMatch(/change \(2\)/)
@@ -244,7 +242,7 @@ test('a sample has a few jobs of each path, in any encoding, and a corrupt one i
 
 test('wrong arguments are rejected', async () => {
   for (const build of [[], [define('x'), effect], [[{ name: 'x' }, effect]]])
-    await expect(checkDeploy(build as never, { against: kafka })).rejects.toThrow(
+    await expect(checkDeploy(build as never, here())).rejects.toThrow(
       'must be an array',
     )
   await expect(linesOf([define('x'), {}])).rejects.toThrow('the handler of job a')
@@ -312,7 +310,7 @@ test('a replay that cannot go on after its stored steps does not pass', async ()
   expect(await linesOf([queue, invokes])).toMatch(/^unchecked.*step child would fail/)
 })
 
-test('a job is known to be exact although only an inner step has finished', async () => {
+test('a job is replayed although only an inner step has finished', async () => {
   const [queue, reached, end] = [define('nested'), Promise.withResolvers(), Promise.withResolvers()]
   const handler: Handler = (_, { step }) =>
     step.run('outer', () =>

@@ -27,13 +27,12 @@ export async function simulateHeldJobs(seed: number): Promise<void> {
       },
       { ...options, concurrency: random.pick([1, 4]) },
     )
-  const first = start(true, { replay: 'exact' })
+  const first = start(true, {})
   for (let data = 0; data < 2 * keys; data++)
     await site.settle(queue.add('order', data, { jobId: `j${data}`, key: `k${data % keys}` }))
   await site.runFor(2_000)
   first.pause()
   await site.runFor(100)
-  // These do not declare the mode, which the jobs must keep.
   const wrong = Array.from({ length: seed % 2 === 0 ? 40 : 1 + random.below(3) }, () =>
     start(false, {}),
   )
@@ -76,7 +75,6 @@ export async function simulateFailedReplay(seed: number): Promise<void> {
       if (isAway) throw new Error('no database')
       await step.waitForEvent('go')
     },
-    { replay: 'exact', holdFailedReplays: true },
   )
   await site.settle(queue.add('order', 1, { jobId: 'a' }))
   await site.runFor(2_000)

@@ -47,11 +47,6 @@ export class MovableClock implements Clock {
     this.#real = real
   }
 
-  /** @private */
-  afterMicrotasks(run: () => void): void {
-    this.#real.afterMicrotasks?.(run)
-  }
-
   monotonicMs(): number {
     return this.#real.monotonicMs() + this.#aheadMs
   }

@@ -27,7 +27,6 @@ class Expired extends Declined {
 const broker = await startBroker({ mode, dataDirectory, logLevel: 'error' })
 const orders = defineQueue('orders', {
   client: broker.client(),
-  replay: 'exact',
   errors: { Declined, Expired },
   jobs: { order: { signals: { withdrawn: typed(), packed: typed() } } },
 })

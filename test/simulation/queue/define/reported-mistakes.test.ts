@@ -34,10 +34,10 @@ test(
   }),
 )
 
-test.for([undefined, 'exact'] as const)('a step without await reports its error (%s)', replay =>
+test('a step without await reports its error',
   onStore(async (client, world) => {
     const logged = warnings()
-    const queue = defineQueue('q', { client, jobs, replay })
+    const queue = defineQueue('q', { client, jobs })
     const fail = () => Promise.reject(new Error('boom'))
     await queue.worker(async (_, { step }) => {
       void step.run('early', fail)
@@ -51,7 +51,7 @@ test.for([undefined, 'exact'] as const)('a step without await reports its error 
     expect(logged()).toEqual(
       ['early', 'late'].map(name => expect.stringMatching(`${name} lacks an await.*boom`)),
     )
-  })(),
+  }),
 )
 
 test(

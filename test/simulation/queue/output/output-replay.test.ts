@@ -4,6 +4,7 @@ import { AsyncResource } from 'node:async_hooks'
 import type { OutputEntry, Queue } from '@klamm/client'
 import type { Simulation } from 'klamm/simulation'
 import { expect, test } from 'vitest'
+import { inMode } from '../../steps/modes.ts'
 import { aborted, eventsOf, onStore } from '../world.ts'
 
 const quick = { backoff: false } as const
@@ -72,12 +73,12 @@ test(
   }),
 )
 
-test.each(['a socket', 'the function'])('each value is kept that %s of a step writes', source =>
+test.each([['a socket', 'unmarked'], ['the function', 'marked']] as const)('each value is kept that %s of a step writes (%s job)', (source, mode) =>
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('q')
     const ask = openSocket(world)
     const turns = ['do not touch the box', 'do not ship the parcel', 'do not ship the parcel']
-    queue.worker(async ({ write, log }, { step }) => {
+    queue.worker(inMode(mode, async ({ write, log }, { step }) => {
       const onWord = (word: string) => Promise.all([write(word), log(word)])
       for (const [i, text] of turns.entries()) {
         await step.run(`turn ${i}`, async () => {
@@ -86,7 +87,7 @@ test.each(['a socket', 'the function'])('each value is kept that %s of a step wr
         await step.sleep(`pause ${i}`, 5_000)
         await onWord('not')
       }
-    })
+    }))
     const { id } = await queue.add('job', {})
     const whole = turns.map(text => `${text} not`).join(' ')
     expect(await textOf(queue, id)).toBe(whole)
@@ -95,24 +96,24 @@ test.each(['a socket', 'the function'])('each value is kept that %s of a step wr
 )
 
 test(
-  'a value that a replay leaves out takes no later one with it',
+  'a value that a replay leaves out takes no other one with it',
   onStore(async kafka => {
     const queue = await kafka.queue('q')
     let runs = 0
     queue.worker(async (job, { step }) => {
       if (runs++ === 0) await job.write('no')
       await step.sleep('pause', 5_000)
-      await job.write('no')
+      await job.write('yes')
     })
-    expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('no no')
+    expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('no yes')
   }),
 )
 
 const causes = ['step', 'job', 'loop', 'deploy', 'operator']
 
-test.each(causes.flatMap(cause => ['socket', 'function'].map(source => [cause, source])))(
-  'a retry by the %s voids what the %s of a step has written, and nothing else',
-  (cause, source) =>
+test.each(causes)(
+  'a retry by the %s voids what a listener of a step has written, and nothing else',
+  cause =>
     onStore(async (kafka, world) => {
       const queue = await kafka.queue('q', quick)
       const ask = openSocket(world)
@@ -120,7 +121,7 @@ test.each(causes.flatMap(cause => ['socket', 'function'].map(source => [cause, s
       const start = () =>
         queue.worker(async (job, { step, signal }) => {
           const answer = async (): Promise<void> => {
-            const write = source === 'socket' ? job.write : AsyncResource.bind(job.write)
+            const write = AsyncResource.bind(job.write)
             await ask(++calls === 1 ? 'do ship' : 'do not ship', write)
             if (calls > 1 || cause === 'operator') return
             if (cause === 'deploy') {
@@ -228,10 +229,10 @@ test(
   }),
 )
 
-test.each([false, true])('what the handler writes beside a step outlasts its retry (%s)', inAll =>
+test.each([false, true])('what an unmarked job writes beside a step outlasts its retry (%s)', inAll =>
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q')
-    queue.worker(async (job, { step }) => {
+    queue.worker(inMode('unmarked', async (job, { step }) => {
       const work = async ({ attempt }: { attempt: number }): Promise<void> => {
         await clock.sleep(1_000)
         if (attempt === 1) throw new Error('failed')
@@ -245,18 +246,18 @@ test.each([false, true])('what the handler writes beside a step outlasts its ret
       await running
       await job.write('body')
       await step.sleep('pause', 5_000)
-    })
+    }))
     expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('header body')
   })(),
 )
 
 test(
-  "a retry does not repeat a value that was written while a step's result was being stored",
+  "an unmarked job repeats no value that it wrote while a step's result was being stored",
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', quick)
     const job = await queue.add('job', {})
     let calls = 0
-    queue.worker(async ({ write }, { step }) => {
+    queue.worker(inMode('unmarked', async ({ write }, { step }) => {
       const done = Promise.withResolvers<void>()
       const first = step.run('first', () => clock.sleep(100).then(done.resolve))
       await Promise.race([done.promise, first])
@@ -266,7 +267,7 @@ test(
         await clock.sleep(100)
         if (++calls === 1) throw new Error('again')
       })
-    })
+    }))
     expect(await textOf(queue, job.id)).toBe('once')
   }),
 )

@@ -1,4 +1,4 @@
-// Judges the history of a finished exact job by the five rules (invariants EXACT-1 to EXACT-5), and
+// Judges the history of a finished job by the five rules (invariants EXACT-1 to EXACT-5), and
 // by the invariants of all steps. Every run counts: also one that was aborted or dropped, one that
 // undoes the job, and those of a job that was cancelled.
 

@@ -1,4 +1,4 @@
-// Runs a random handler of the exact mode once, with any `step` object, and notes what it sees.
+// Runs a random handler once, with any `step` object, and notes what it sees.
 
 import { type Steps, UnrecoverableError } from '@klamm/client'
 import type { limiter } from '../limiter.ts'

@@ -1,4 +1,4 @@
-// Random handlers for the exact mode, as data.
+// Random handlers with slow awaits and changed steps, as data.
 
 import type { Random } from '@klamm/base'
 

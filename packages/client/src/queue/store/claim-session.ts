@@ -116,7 +116,6 @@ export class ClaimSession implements Disposable {
   /** The number of jobs that the request in flight is about to bring. */
   reserved = 0
   /** As the leader's last response has it. */
-  numbersSteps = false
   readonly #leaders: Leaders
   readonly #clock: Clock
   readonly #owner: ClaimOwner
@@ -373,7 +372,6 @@ export class ClaimSession implements Disposable {
     this.#failingSinceMs = undefined
     this.#answeredAtMs = this.#clock.monotonicMs()
     this.#lockMs = result.lockMs
-    this.numbersSteps = result.numbersSteps === true
     if (result.needsState) this.#owner.onNeedsState()
     const isLatest = this.#current === undefined
     if (ask > 0 && (isLatest || reported.length > 0)) this.#isDry = result.jobs.length < ask

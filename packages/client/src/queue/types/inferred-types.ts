@@ -39,7 +39,7 @@ export type AsJson<T> = T extends Json
             ? { [K in keyof T as KeptKey<K, T[K]>]: AsJson<T[K]> }
             : T
 
-/** What a step's value is in a definition with exact replay: an instance becomes plain data. */
+/** What a step's value is in a definition: an instance becomes plain data. */
 export type AsStored<T> = T extends Json | bigint | Date | URL | Uint8Array
   ? T
   : T extends ReadonlyMap<infer Key, infer Item>
