@@ -1,16 +1,17 @@
 // A handler for a job thread, whose steps write from the callbacks of a socket, and fail once.
 
+import { AsyncResource } from 'node:async_hooks'
 import { once } from 'node:events'
 import { MessageChannel } from 'node:worker_threads'
 import type { Job, JobContext } from '@klamm/client'
 
 const { port1: socket, port2: server } = new MessageChannel()
 
-export default async function chat({ write, log }: Job, { step }: JobContext): Promise<number> {
+export default async function chat({ name, write, log }: Job, { step }: JobContext): Promise<number> {
   let size = 0
   const answer = async ({ attempt }: { attempt: number }): Promise<Set<Buffer>> => {
     for (const word of attempt === 1 ? ['do', 'ship'] : ['do', 'not', 'ship']) {
-      socket.once('message', write)
+      socket.once('message', name === 'unbound' ? write : AsyncResource.bind(write))
       server.postMessage(word)
       await once(socket, 'message')
     }

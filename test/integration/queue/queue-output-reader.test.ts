@@ -127,4 +127,9 @@ test('a handler in a thread writes each value and line once, and has the seriali
   expect(values.join(' ')).toBe('0: do not ship 1: do not ship 2: do not ship')
   expect(await job.waitUntilFinished()).toBe(3)
   expect((await queue.getJob(job.id))?.log.map(({ text }) => text)).toEqual(['0', '1', '2'])
+  const unbound = await queue.add('unbound', {})
+  await expect(unbound.waitUntilFinished()).rejects.toThrow('AsyncResource.bind')
+  const written: unknown[] = []
+  for await (const { value } of queue.output(unbound.id, { follow: false })) written.push(value)
+  expect(written).toEqual(['0:'])
 }, 240_000)

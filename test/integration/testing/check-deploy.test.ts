@@ -272,7 +272,7 @@ test('rights to read are enough, and what a user may not read fails the check', 
         [queue, effect],
         [topic, { s: effect }],
       ],
-      { against },
+      { ...here(), against },
     ).then(({ text }) => text, String)
   for (const [operation, problem] of [
     ['describe', 'may not read'],

@@ -20,6 +20,8 @@ export interface Clock {
   pendingJumpMs?(): number
   /** @private If set, upkeep uses this clock, whose timers do not keep the process running. */
   readonly background?: Clock
+  /** @private A real clock has this: calls `run` once no microtask is left, before I/O. */
+  afterMicrotasks?(run: () => void): void
   /**
    * Runs `run` once after `delayMs`, clamped to the platform's maximum of 2^31-1 ms. For a longer
    * delay the caller must set the timer again.

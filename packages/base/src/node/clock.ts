@@ -67,6 +67,7 @@ export const nodeClock: Clock = {
   setTimer: (delayMs, run) =>
     delayMs > 0 ? new TimeoutTimer(delayMs, run) : new ImmediateTimer(run),
   sleep: (delayMs, signal) => sleepOn(nodeClock, delayMs, signal),
+  afterMicrotasks: run => void Promise.resolve().then(() => process.nextTick(run)),
 }
 
 /** See `Clock.background`. */

@@ -47,6 +47,11 @@ export class MovableClock implements Clock {
     this.#real = real
   }
 
+  /** @private */
+  afterMicrotasks(run: () => void): void {
+    this.#real.afterMicrotasks?.(run)
+  }
+
   monotonicMs(): number {
     return this.#real.monotonicMs() + this.#aheadMs
   }

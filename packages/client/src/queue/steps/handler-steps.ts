@@ -77,6 +77,7 @@ export class HandlerSteps implements Run {
     this.#isBehind = this.machine.unreached !== undefined
     this.undo = undo && new UndoRun(this)
     this.turns = new StepTurns(this, startedAtMs)
+    this.places.atStep()
     this.turns.next()
   }
 
@@ -331,7 +332,7 @@ export class HandlerSteps implements Run {
   #call<T>(request: StepRequest, work?: Work): Promise<T> {
     const { machine } = this
     const call = new StepCall(this, request, work, runningStep(this))
-    if (!call.isInner) this.places.isAtStep = true
+    if (!call.isInner) this.places.atStep()
     if (call.kind === 'invoke' || !call.isInner) {
       this.unobserved.add(call)
       onObserved(call.answer.promise, () => {

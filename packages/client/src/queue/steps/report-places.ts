@@ -5,13 +5,25 @@ import type { WritePlace } from '../output/write-place.ts'
 import type { Run } from './run-parts.ts'
 
 export class ReportPlaces {
-  /** No ordinary await lies between the current code and the start, a call or an end. */
-  isAtStep = true
   runningFunctions = 0
   readonly #run: Run
+  /** No ordinary await lies between the current code and a step's call or end. */
+  #isAtStep = false
 
   constructor(run: Run) {
     this.#run = run
+  }
+
+  /** The handler calls a step, gets an end, or continues after a report that it has made there. */
+  readonly atStep = (): void => {
+    // I/O can call back before the next turn, and its values must not pass for the handler's.
+    if (!this.#isAtStep) this.#run.clock.afterMicrotasks?.(this.leave)
+    this.#isAtStep = true
+  }
+
+  /** Call in each turn too, because a virtual clock lacks `afterMicrotasks`. */
+  readonly leave = (): void => {
+    this.#isAtStep = false
   }
 
   /** Completes the place of a call outside steps, and sends it. */
@@ -20,10 +32,10 @@ export class ReportPlaces {
     const isConcurrent = machine.hasOpenCalls
     // A step that the handler has yet to await might as well be open.
     const mayBeOpen = isConcurrent || unobserved.size > 0
-    const isLoose = mayBeOpen && !this.isAtStep && !place.isBehind
+    const isLoose = mayBeOpen && !this.#isAtStep && !place.isBehind
     const sent = send({
       ...place,
-      isPrompt: turns.isReacting && this.isAtStep,
+      isPrompt: turns.isReacting && this.#isAtStep,
       isConcurrent,
       // Such a write was allowed when an unmarked job began, so it must not fail that job.
       isAmbiguous: isLoose && !history.isUnmarked,
@@ -31,10 +43,7 @@ export class ReportPlaces {
       // An ordinary await can move a stored call past further ends, and may end in the turn of one.
       mayBeBehind: true,
     })
-    const resume = (): void => {
-      this.isAtStep = true
-    }
-    if (!isLoose) sent.then(resume, resume)
+    if (!isLoose) sent.then(this.atStep, this.atStep)
     return sent
   }
 }

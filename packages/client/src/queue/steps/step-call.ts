@@ -184,7 +184,7 @@ export class StepCall implements Call {
 
   #settled(): void {
     this.#isSettled = true
-    if (!this.isInner) this.#run.places.isAtStep = true
+    if (!this.isInner) this.#run.places.atStep()
   }
 
   #resolve(value: unknown): void {

@@ -183,7 +183,7 @@ export class StepTurns {
     const { host, machine, places } = this.#run
     this.#turn = undefined
     this.#isReacting = false
-    places.isAtStep = false
+    places.leave()
     const effect = machine.turn()
     this.#apply(effect)
     if (!this.#isWatchDue || effect.type === 'deliver' || machine.phase !== 'running') return

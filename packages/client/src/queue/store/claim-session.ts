@@ -115,7 +115,6 @@ export class ClaimSession implements Disposable {
   readonly partition: number
   /** The number of jobs that the request in flight is about to bring. */
   reserved = 0
-  /** As the leader's last response has it. */
   readonly #leaders: Leaders
   readonly #clock: Clock
   readonly #owner: ClaimOwner
