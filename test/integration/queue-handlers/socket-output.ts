@@ -7,7 +7,10 @@ import type { Job, JobContext } from '@klamm/client'
 
 const { port1: socket, port2: server } = new MessageChannel()
 
-export default async function chat({ name, write, log }: Job, { step }: JobContext): Promise<number> {
+export default async function chat(
+  { name, write, log }: Job,
+  { step }: JobContext,
+): Promise<number> {
   let size = 0
   const answer = async ({ attempt }: { attempt: number }): Promise<Set<Buffer>> => {
     for (const word of attempt === 1 ? ['do', 'ship'] : ['do', 'not', 'ship']) {

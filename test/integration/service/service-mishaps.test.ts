@@ -148,4 +148,3 @@ test('a branch of a run that has ended gets no error, and no global is patched',
     await broker.close()`
   expect(await outputOf(program)).toBe('done true\n')
 })
-

@@ -62,9 +62,7 @@ test('a renamed step fails the check, also in a job that is being undone, and no
   expect(await checkDeploy([[queue, charging('charge')]], here())).toMatchObject({
     jobs: 2,
   })
-  const error = await checkDeploy([[queue, charging('pay')]], here()).catch(
-    error => error,
-  )
+  const error = await checkDeploy([[queue, charging('pay')]], here()).catch(error => error)
   expect(error.message).toMatch(/rename {2}held \(2\): .*"charge"/)
   expect(error.report.findings.at(-1).ids.sort()).toEqual(['é0', 'é1'])
   expect(effect).not.toHaveBeenCalled()
@@ -242,9 +240,7 @@ test('a sample has a few jobs of each path, in any encoding, and a corrupt one i
 
 test('wrong arguments are rejected', async () => {
   for (const build of [[], [define('x'), effect], [[{ name: 'x' }, effect]]])
-    await expect(checkDeploy(build as never, here())).rejects.toThrow(
-      'must be an array',
-    )
+    await expect(checkDeploy(build as never, here())).rejects.toThrow('must be an array')
   await expect(linesOf([define('x'), {}])).rejects.toThrow('the handler of job a')
   await expect(linesOf([define('x'), effect], { against: undefined })).rejects.toThrow(
     'against must',

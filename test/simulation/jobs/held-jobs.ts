@@ -70,12 +70,10 @@ export async function simulateFailedReplay(seed: number): Promise<void> {
   const site = await StoreCluster.start({ seed, brokers: 3 })
   const queue = await site.settle(site.kafka.queue('orders', { attempts: 1, replicationFactor: 3 }))
   let isAway = false
-  queue.worker(
-    async (_job, { step }) => {
-      if (isAway) throw new Error('no database')
-      await step.waitForEvent('go')
-    },
-  )
+  queue.worker(async (_job, { step }) => {
+    if (isAway) throw new Error('no database')
+    await step.waitForEvent('go')
+  })
   await site.settle(queue.add('order', 1, { jobId: 'a' }))
   await site.runFor(2_000)
   isAway = true

@@ -34,7 +34,8 @@ test(
   }),
 )
 
-test('a step without await reports its error',
+test(
+  'a step without await reports its error',
   onStore(async (client, world) => {
     const logged = warnings()
     const queue = defineQueue('q', { client, jobs })

@@ -73,21 +73,26 @@ test(
   }),
 )
 
-test.each([['a socket', 'unmarked'], ['the function', 'marked']] as const)('each value is kept that %s of a step writes (%s job)', (source, mode) =>
+test.each([
+  ['a socket', 'unmarked'],
+  ['the function', 'marked'],
+] as const)('each value is kept that %s of a step writes (%s job)', (source, mode) =>
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('q')
     const ask = openSocket(world)
     const turns = ['do not touch the box', 'do not ship the parcel', 'do not ship the parcel']
-    queue.worker(inMode(mode, async ({ write, log }, { step }) => {
-      const onWord = (word: string) => Promise.all([write(word), log(word)])
-      for (const [i, text] of turns.entries()) {
-        await step.run(`turn ${i}`, async () => {
-          await ask(text, source === 'a socket' ? onWord : AsyncResource.bind(onWord))
-        })
-        await step.sleep(`pause ${i}`, 5_000)
-        await onWord('not')
-      }
-    }))
+    queue.worker(
+      inMode(mode, async ({ write, log }, { step }) => {
+        const onWord = (word: string) => Promise.all([write(word), log(word)])
+        for (const [i, text] of turns.entries()) {
+          await step.run(`turn ${i}`, async () => {
+            await ask(text, source === 'a socket' ? onWord : AsyncResource.bind(onWord))
+          })
+          await step.sleep(`pause ${i}`, 5_000)
+          await onWord('not')
+        }
+      }),
+    )
     const { id } = await queue.add('job', {})
     const whole = turns.map(text => `${text} not`).join(' ')
     expect(await textOf(queue, id)).toBe(whole)
@@ -229,26 +234,30 @@ test(
   }),
 )
 
-test.each([false, true])('what an unmarked job writes beside a step outlasts its retry (%s)', inAll =>
-  onStore(async (kafka, { clock }) => {
-    const queue = await kafka.queue('q')
-    queue.worker(inMode('unmarked', async (job, { step }) => {
-      const work = async ({ attempt }: { attempt: number }): Promise<void> => {
-        await clock.sleep(1_000)
-        if (attempt === 1) throw new Error('failed')
-      }
-      const header = async (): Promise<void> => {
-        await clock.sleep(300)
-        await job.write('header')
-      }
-      const running = step.run('work', work, { attempts: 2, ...quick })
-      await (inAll ? Promise.all([running, header()]) : header())
-      await running
-      await job.write('body')
-      await step.sleep('pause', 5_000)
-    }))
-    expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('header body')
-  })(),
+test.each([false, true])(
+  'what an unmarked job writes beside a step outlasts its retry (%s)',
+  inAll =>
+    onStore(async (kafka, { clock }) => {
+      const queue = await kafka.queue('q')
+      queue.worker(
+        inMode('unmarked', async (job, { step }) => {
+          const work = async ({ attempt }: { attempt: number }): Promise<void> => {
+            await clock.sleep(1_000)
+            if (attempt === 1) throw new Error('failed')
+          }
+          const header = async (): Promise<void> => {
+            await clock.sleep(300)
+            await job.write('header')
+          }
+          const running = step.run('work', work, { attempts: 2, ...quick })
+          await (inAll ? Promise.all([running, header()]) : header())
+          await running
+          await job.write('body')
+          await step.sleep('pause', 5_000)
+        }),
+      )
+      expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('header body')
+    })(),
 )
 
 test(
@@ -257,17 +266,19 @@ test(
     const queue = await kafka.queue('q', quick)
     const job = await queue.add('job', {})
     let calls = 0
-    queue.worker(inMode('unmarked', async ({ write }, { step }) => {
-      const done = Promise.withResolvers<void>()
-      const first = step.run('first', () => clock.sleep(100).then(done.resolve))
-      await Promise.race([done.promise, first])
-      await clock.sleep(0.001)
-      void write('once')
-      await step.run('second', async () => {
-        await clock.sleep(100)
-        if (++calls === 1) throw new Error('again')
-      })
-    }))
+    queue.worker(
+      inMode('unmarked', async ({ write }, { step }) => {
+        const done = Promise.withResolvers<void>()
+        const first = step.run('first', () => clock.sleep(100).then(done.resolve))
+        await Promise.race([done.promise, first])
+        await clock.sleep(0.001)
+        void write('once')
+        await step.run('second', async () => {
+          await clock.sleep(100)
+          if (++calls === 1) throw new Error('again')
+        })
+      }),
+    )
     expect(await textOf(queue, job.id)).toBe('once')
   }),
 )
