@@ -216,7 +216,7 @@ test('a sample has a few jobs of each path, in any encoding, and a corrupt one i
   const text = readFileSync(file, 'utf8')
   const read = (content: string | Buffer, entry: DeployBuild[number] = [queue, same]) => {
     writeFileSync(file, content)
-    return linesOf(entry, { against: file })
+    return linesOf(entry, { against: file, otherQueues: [/^(?!${queue.name}$)/] })
   }
   for (const form of [
     text,
@@ -323,5 +323,7 @@ test('a job is replayed although only an inner step has finished', async () => {
 test('a new subscription names the others of its topic, one of which it may replace', async () => {
   const topic = defineTopic('renamed', { client: kafka, events: { data } })
   await topic.subscribe('billing', () => {})
-  expect(await linesOf([topic, { invoicing() {} }])).toContain('new name for renamed:billing')
+  expect(await linesOf([topic, { invoicing() {} }], { otherQueues: [] })).toContain(
+    'new name for renamed:billing',
+  )
 })
