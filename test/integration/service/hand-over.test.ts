@@ -17,7 +17,7 @@ const service = `
 test.each([
   ['klamm broker', [bundledCommand, 'broker', '--hand-over-timeout', '1s']],
   ['a program that calls close()', ['--eval', service]],
-])('%s logs an error and exits with 1 if it has the last copy', async (_, args) => {
+])('%s logs an error and exits with 75 if it has the last copy', async (_, args) => {
   const directory = temporaryDirectory()
   const port = await freePorts(3)
   const addresses = [0, 1].map(i => `127.0.0.1:${port + i}`)
@@ -59,5 +59,5 @@ test.each([
   old.kill('SIGTERM')
   const [code] = await once(old, 'close')
   expect(output).toMatch(/"error".*stops with the last complete copy of .*mail-0/)
-  expect(code).toBe(1)
+  expect(code).toBe(75)
 })
