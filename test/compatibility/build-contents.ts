@@ -206,12 +206,10 @@ export async function findingsIn(directory: string, build: Build): Promise<unkno
 }
 
 export async function buildContents(kafka: Kafka): Promise<unknown> {
-  await using tours = await kafka.queue('tours', { create: false })
   const contents = {
     stores: await storeContents(kafka, ['claims', 'refunds', 'tours']),
     events: await recordsOf(kafka, 'parcels'),
     tracking: await parcelsOf('fixed').subscription('tracking').describe(),
-    replaced: (await tours.getSummary()).replaced,
   }
   return JSON.parse(JSON.stringify(contents))
 }

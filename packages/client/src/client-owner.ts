@@ -4,7 +4,6 @@
 import type { Clock } from '@klamm/base/env'
 import type { ClientCore } from './core.ts'
 import { KafkaError } from './errors.ts'
-import type { UnlimitedClose } from './unlimited-close.ts'
 
 /** @internal The owner's handle on a producer, consumer or admin client. */
 export interface OwnedClient {
@@ -25,8 +24,6 @@ export interface OwnedClient {
    * the brokers. The owner must not destroy the client earlier. Default: 0.
    */
   readonly closeOverrunMs?: number
-  /** @private */
-  readonly unlimitedClose?: UnlimitedClose
   /** @private Whether it has stopped before a broker confirmed how some of its jobs ended. */
   readonly hasUnconfirmedResults?: () => boolean
   /** Closes the client's connections immediately. */

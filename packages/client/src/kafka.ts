@@ -16,6 +16,7 @@ import type { RawData } from './producer/messages.ts'
 import { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-options.ts'
 import { addFlow } from './queue/adding/flows.ts'
+import { timedFlow } from './queue/adding/send-timeout.ts'
 import { inMs } from './queue/common/durations.ts'
 import { topicsOfClient } from './queue/definitions/events.ts'
 import { type Outbox, openOutbox } from './queue/outbox/outbox.ts'
@@ -33,7 +34,6 @@ import { watchPlainTopics } from './queue-topic-warning.ts'
 import { minBrokerCloseMs } from './share/core/limits.ts'
 import { ShareConsumer } from './share/share-consumer.ts'
 import type { ShareConsumerOptions } from './share/share-options.ts'
-import { unlimitedCloseOf } from './unlimited-close.ts'
 
 /** How often producers and consumers check for new partitions and topics, by default. */
 const topicRefreshMs = 5_000
@@ -78,8 +78,7 @@ export class Kafka {
     warnOfIgnored(core.env.log, 'kafka.consumer', options)
     warnOfIgnored(core.env.log, 'restart', options.restart)
     const close = (timeoutMs: number) => consumer[closeWithoutCaller](timeoutMs)
-    const unlimitedClose = unlimitedCloseOf(consumer, close)
-    this.#owner?.adopt(ownedClient(core, { isConsumer: true, close, unlimitedClose }))
+    this.#owner?.adopt(ownedClient(core, { isConsumer: true, close }))
     return consumer
   }
 
@@ -93,10 +92,7 @@ export class Kafka {
     warnOfIgnored(core.env.log, 'kafka.shareConsumer', options)
     const close = (timeoutMs: number) => consumer.close({ timeoutMs })
     const closeOverrunMs = minBrokerCloseMs
-    const unlimitedClose = unlimitedCloseOf(consumer, close)
-    this.#owner?.adopt(
-      ownedClient(core, { isConsumer: true, close, closeOverrunMs, unlimitedClose }),
-    )
+    this.#owner?.adopt(ownedClient(core, { isConsumer: true, close, closeOverrunMs }))
     return consumer
   }
 
@@ -159,7 +155,9 @@ export class Kafka {
     jobs: CheckedFlow<Ref, Jobs, Q>,
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<FlowResults<Jobs[number]> & AddedFlow<Jobs[number]['ref']>> {
-    return addFlow(this.#queues, jobs as readonly FlowJob[], options) as Promise<never>
+    return timedFlow(jobs)(limit =>
+      addFlow(limit.sending(limit.start(this)).#queues, jobs as readonly FlowJob[], options),
+    ) as Promise<never>
   }
 
   /**

@@ -60,8 +60,6 @@ export interface SchedulerDeclaration {
   readonly hadWorker?: boolean | undefined
   /** When a newer definition was opened that has no `schedulers`. */
   readonly omittedAt?: number | undefined
-  /** The schedulers of a worker that a process without one has changed or removed, and when. */
-  readonly replaced?: { readonly ids: readonly string[]; readonly at: number } | undefined
   /** The schedulers that were replaced or removed have added no job for a later tick. */
   readonly tickedAt: number
 }
@@ -75,21 +73,6 @@ export interface SettingsHead {
   readonly revision: number
   /** The configs of overridden settings, which change only together with the revision. */
   readonly overridden: readonly string[]
-}
-
-/** What processes without a worker have replaced of a worker's declarations. */
-export interface Replaced {
-  readonly settings: readonly string[]
-  readonly schedulers: readonly string[]
-}
-
-/** The settings whose declared value is not the one that a process with a worker has declared. */
-export function replacedSettings(head: SettingsHead | undefined): string[] {
-  // Any user who may configure the group can have written these fields.
-  const { declared, ofWorkers } = Object(head)
-  return Object.keys(ofWorkers ?? {}).filter(
-    name => JSON.stringify(ofWorkers[name]) !== JSON.stringify(declared?.[name]?.value),
-  )
 }
 
 export const declaredConfig = 'klamm.declared'

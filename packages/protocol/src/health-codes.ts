@@ -38,7 +38,6 @@ export const healthCodes = {
     'queue_replay',
     'queue_hanging',
     'queue_invalid_jobs',
-    'queue_redeclared',
   ],
   'a-subscription-lags-or-has-missed-events': [
     'subscription_missed',

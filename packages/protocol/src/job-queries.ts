@@ -1,7 +1,7 @@
 // The body of DescribeJobs: each query with its arguments and its result.
 
 import type { BullmqQuery, BullmqWait } from './bullmq.ts'
-import type { Declarations, Replaced } from './declarations.ts'
+import type { Declarations } from './declarations.ts'
 import type { StoredState } from './job-claims.ts'
 import type {
   PurgeProgress,
@@ -191,8 +191,6 @@ export interface StoreSummary {
   readonly unhandled?: UnhandledJobs | undefined
   readonly invalid?: InvalidJobs | undefined
   readonly held?: HeldJobs | undefined
-  /** Only in partition 0. */
-  readonly replaced?: Replaced | undefined
   /** The first of them, while no instance may run them. Brokers before 0.7.0 do not say. */
   readonly heldAfterCrash?: readonly CrashHold[] | undefined
   /** Set in partition 0 of a queue that a topic feeds. */

@@ -3,7 +3,6 @@
 import { defineQueue } from '@klamm/client/queue'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { readQueueWarnings } from '../../../packages/inspect/src/health/queues.ts'
 import { deploy, handlers, jobs, nightly, onSite, rate } from './deploying.ts'
 import { queueName, type Site } from './site.ts'
 
@@ -23,13 +22,6 @@ async function inEffect(site: Site) {
   return [Object(limiter).max, ...(await queue.getJobSchedulers()).map(({ id }) => id)]
 }
 
-async function health(site: Site): Promise<string> {
-  const warnings: string[] = []
-  await using core = (await site.start()).kafka.core()
-  await readQueueWarnings(core, queueName, warnings)
-  return warnings.join()
-}
-
 test(
   'an API or a script of the build before changes nothing, also while the worker is down',
   onSite(async site => {
@@ -44,7 +36,6 @@ test(
     expect(await inEffect(site)).toEqual([5, 'nightly'])
     expect(api.lines.join()).toMatch(/limiter is .* a worker has declared.*schedulers of this/)
     expect(script.lines.join()).toContain('a worker has declared that')
-    expect(await health(site)).not.toContain('without a worker')
   }),
 )
 

@@ -51,7 +51,6 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     bullmq: store.kind.hasOwnWorkers,
     stuck: stuck && { reason: stuck.reason, jobs: stuck.jobs },
     overdue: summary.overdue,
-    replaced: summary.replaced,
     unhandled: summary.unhandled,
     // An error's message may quote a job's data, and the health port needs no login.
     held: held && {

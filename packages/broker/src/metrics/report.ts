@@ -173,7 +173,6 @@ export interface JobStoreReport {
     | 'invalid'
     | 'unhandled'
     | 'held'
-    | 'replaced'
     | 'outbox'
     | 'totals'
     | 'bytes'

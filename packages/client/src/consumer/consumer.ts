@@ -6,7 +6,6 @@ import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
 import { warnOfIgnored } from '../ignored-options.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
-import { noteCloseTimeout } from '../unlimited-close.ts'
 import { caughtUp } from './caught-up.ts'
 import type { OffsetToCommit } from './commit/commit-request.ts'
 import { type Committer, type ConsumerGroupMetadata, committerFor } from './commit/group-member.ts'
@@ -408,7 +407,6 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     how: { readonly afterwards?: () => Promise<void>; readonly abandonsCaller?: boolean },
   ): Promise<void> {
     const engine = this.#engine
-    noteCloseTimeout(this)
     const callers = engine?.handlers.noteStopCallers() ?? []
     const stopped = this.#stopWithin(timeoutMs).then(how.afterwards)
     if (engine === undefined || callers.length === 0) return stopped

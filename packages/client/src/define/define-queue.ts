@@ -4,12 +4,12 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
-import { inMs, msOf } from '../queue/common/durations.ts'
-import { maxTimerMs } from '../queue/common/limits.ts'
+import { noLimit, type SendLimit, sendTimeoutOf } from '../queue/adding/send-timeout.ts'
+import { inMs } from '../queue/common/durations.ts'
 import { checkQueueName } from '../queue/common/topics.ts'
 import { registerSerde } from '../queue/definitions/defined-serdes.ts'
 import { jobLink, linkOf } from '../queue/definitions/definitions.ts'
-import { checkNames, checkQueueOptions } from '../queue/options/options.ts'
+import { checkNames, checkQueueOptions, schemaWaitMsOf } from '../queue/options/options.ts'
 import { checkReplayOptions, replayOptionNames } from '../queue/options/replay-options.ts'
 import { settingNames } from '../queue/options/settings.ts'
 import { retentionWarnings, shortRetentions } from '../queue/options/unit-warnings.ts'
@@ -21,7 +21,6 @@ import { forwarded } from './forwarded.ts'
 import { JobKind } from './job-kind.ts'
 import { bindTo, type Client, clientFrom, Opener } from './opening.ts'
 import { buildOf, definedSchedulers } from './schedulers.ts'
-import { noLimit, type SendLimit, sendTimeoutOf } from './send-timeout.ts'
 import { dataOption, serdeOver } from './serdes.ts'
 import type {
   AnyDefinition,
@@ -35,8 +34,6 @@ import { workersOf } from './workers.ts'
 import { definedJob, writesOf } from './writes.ts'
 
 type Schema = StandardSchemaV1 | undefined
-
-const defaultSchemaWaitMs = 3_600_000
 
 const optionNames = [
   'defaults',
@@ -105,7 +102,7 @@ export function definitionOf(
     replay: _replay,
     removedSteps,
     errors,
-    schemaWait = defaultSchemaWaitMs,
+    schemaWait,
     sendTimeout,
     ...settings
   } = rest
@@ -174,13 +171,6 @@ function checkJobs(jobs: unknown): void {
   if (typeof jobs !== 'object' || Array.isArray(jobs) || Object.keys(jobs ?? {}).length === 0) {
     throw mustBe('jobs', 'an object such as { welcome: { data: schema } }', jobs)
   }
-}
-
-function schemaWaitMsOf(given: unknown): number | undefined {
-  if (given === false) return undefined
-  const ms = msOf('schemaWait', given)
-  if (Number.isInteger(ms) && ms >= 0 && ms <= maxTimerMs) return ms
-  throw mustBe('schemaWait', "false, or a duration of at most 24 days, such as '1h'", given)
 }
 
 /** These asynchronous methods of an object that has to be awaited first. */

@@ -2,6 +2,7 @@
 
 import { invalid } from '../errors.ts'
 import { checkOneOf, formatValue } from '../option-checks.ts'
+import type { SendLimit, Timed } from '../queue/adding/send-timeout.ts'
 import type { DefinedTarget, JobLink, RunLink } from '../queue/definitions/definitions.ts'
 import { markOversize } from '../queue/errors/thrown.ts'
 import { checkLabel, checkNames } from '../queue/options/options.ts'
@@ -13,7 +14,6 @@ import { checkedDefaults, schedulerDefaults, withDefaultOptions } from './defaul
 import type { Client } from './opening.ts'
 import { stepValues } from './replay.ts'
 import { readInRun } from './replayed-values.ts'
-import type { SendLimit, Timed } from './send-timeout.ts'
 import type { JobSchemas } from './types.ts'
 import { Values } from './values.ts'
 

@@ -128,7 +128,7 @@ export class Opener {
   async openForWorker(client: Client): Promise<Queue> {
     const { closeCount } = this
     const queue = await this.open(client)
-    await queue[beforeWorker](true)
+    await queue[beforeWorker]()
     // If the client has closed meanwhile, this rejects as the first call would have.
     return queue[isOpen] === false && this.closeCount === closeCount ? this.open(client) : queue
   }
@@ -155,6 +155,8 @@ export class Opener {
     const formOf = (value: unknown): unknown => outputForm(value, true)
     const created: Promise<Queue> = client.queue(name, {
       ...options,
+      // The definition limits its calls itself, together with the opening.
+      sendTimeout: false,
       data: serdeOf(data ?? serde ?? jsonData),
       result: serdeOf(serde),
       steps: serde,

@@ -570,7 +570,7 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
       | BatchHandlerOf<Jobs, keyof Jobs, NoInfer<AddedBy<Use>>>,
     options: WithDurations<BatchWorkerOptions> & Using<Use>,
   ): Promise<Worker>
-  /** Returns the `Queue` that the definition uses. It does not apply the schemas of the jobs. */
+  /** The `Queue` that the definition uses. It applies neither schemas nor `sendTimeout`. */
   open(): Promise<Opened<Jobs, State, Output>>
   /** Returns the same definition on another client. */
   using(client: QueueClient): QueueDefinition<Jobs, State, Output>

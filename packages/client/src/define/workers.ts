@@ -7,6 +7,7 @@ import {
   type DefinedTarget,
   handleOnly,
   threadLink,
+  waitForSchema,
   whenLoaded,
 } from '../queue/definitions/definitions.ts'
 import { hasCode } from '../queue/errors/errors.ts'
@@ -69,7 +70,8 @@ export function workersOf(
       return start(queue)
     }
     const worker = start(shared)
-    worker[handleOnly]([...kinds.keys()], Reflect.get(options, handleOnly), schemaWaitMs)
+    worker[handleOnly]([...kinds.keys()], Reflect.get(options, handleOnly))
+    worker[waitForSchema](schemaWaitMs)
     await replaceWorker(kafka, name, options.name, worker, worker[whenLoaded]())
     return worker
   }

@@ -1,6 +1,7 @@
 // The methods of a definition and of its jobs that apply a job's schemas.
 
 import { mustBe } from '../option-checks.ts'
+import { type SendLimit, sendLimit, type Timed } from '../queue/adding/send-timeout.ts'
 import { jobLink } from '../queue/definitions/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
@@ -9,7 +10,6 @@ import type { AddedJob, AddOptions, BulkJob, JobOptions } from '../queue/types/t
 import { inCallOrder } from './call-order.ts'
 import { pendingInDryRun } from './deploy-link.ts'
 import { type JobKind, named } from './job-kind.ts'
-import type { SendLimit, Timed } from './send-timeout.ts'
 import { Encoded } from './serdes.ts'
 import type { AnyDefinition } from './types.ts'
 
@@ -107,12 +107,13 @@ async function add(
 export function definedJob(
   kind: JobKind,
   open: Open,
-): AnyDefinition['jobs'][string] & { readonly [jobLink]: JobKind } {
+): AnyDefinition['jobs'][string] & { readonly [jobLink]: JobKind; readonly [sendLimit]: Timed } {
   return {
     name: kind.name,
     queueName: kind.target.name,
     '~data': undefined,
     [jobLink]: kind,
+    [sendLimit]: kind.timed,
     add: pendingInDryRun({ add: add.bind(undefined, kind, open) }).add,
     waitUntilFinished: async (id, options) =>
       kind.readResult(await (await open()).waitUntilFinished(id, options)),

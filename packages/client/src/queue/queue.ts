@@ -8,7 +8,7 @@ import { checkInteger, checkOneOf, formatValue } from '../option-checks.ts'
 import { Producer } from '../producer/producer.ts'
 import type { Serde } from '../serde/serde.ts'
 import { WaitingWrites } from '../serde/waiting-writes.ts'
-import { unlimitedCloseOf } from '../unlimited-close.ts'
+import { sendLimit, sendTimeoutOf, type Timed } from './adding/send-timeout.ts'
 import type { StoreHost } from './adding/store-host.ts'
 import { KafkaQueue } from './apache-kafka/kafka-queue.ts'
 import type { JobReceipt, QueueParts } from './backend/backend.ts'
@@ -22,6 +22,7 @@ import {
   type DefinedSchedulers,
   declareSchedulers,
   isOpen,
+  waitForSchema,
 } from './definitions/definitions.ts'
 import { closedError, needsKlamm } from './errors/errors.ts'
 import {
@@ -33,6 +34,7 @@ import {
   checkScheduler,
   jobOptionNames,
   limitOf,
+  schemaWaitMsOf,
   waitOptionsOf,
 } from './options/options.ts'
 import { replayOptionNames } from './options/replay-options.ts'
@@ -143,6 +145,9 @@ export class Queue<
   readonly deadLetters: DeadLetters<ReadData>
   /** Never set. It gives the type of the data to `addFlow` and `step.invoke`. */
   declare readonly '~data'?: Data
+  /** @private */
+  readonly [sendLimit]: Timed
+  readonly #schemaWaitMs: number | undefined
   readonly #context: QueueContext
   readonly #host: QueueHost
   readonly #opened: OpenedQueue
@@ -170,6 +175,8 @@ export class Queue<
     this.#host = host
     this.#opened = opened
     this.#outboxTable = options.outboxTable
+    this[sendLimit] = sendTimeoutOf(`queue ${name}`, options.sendTimeout, core.env.clock)
+    this.#schemaWaitMs = schemaWaitMsOf(options.schemaWait)
     this.#parts = {
       context,
       data: new Payloads('data', topics.normal, options.data),
@@ -514,7 +521,10 @@ export class Queue<
     checkLabel('the name of a signal', name)
     checkNames('signal', options, ['repeat'])
     if (options.repeat !== undefined) checkOneOf('repeat', options.repeat, [true, false])
-    return await this[storeFor]('signal').control.signal(id, name, value, options.repeat)
+    const { control } = this[storeFor]('signal')
+    return await this[sendLimit](limit =>
+      limit.sending(control).signal(id, name, value, options.repeat),
+    )
   }
 
   /** Stops all workers from starting jobs, until `resume`. Jobs can still be added. */
@@ -685,8 +695,8 @@ export class Queue<
   }
 
   /** @private A definition calls it before it starts a worker. */
-  async [beforeWorker](isOwner: boolean): Promise<void> {
-    await this.#opened.declaring?.onWorker(isOwner)
+  async [beforeWorker](): Promise<void> {
+    await this.#opened.declaring?.onWorker()
   }
 
   /** @private Returns the store, or throws that `feature` needs Klamm. */
@@ -717,9 +727,14 @@ export class Queue<
 
   #add(given: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
     const jobs: readonly BulkJob<ReadData>[] = written(given)
-    if (this.#unprepared === undefined) return this.#addNow(jobs, options)
-    const copy = [...jobs]
-    return this.#write(options.signal, async () => await this.#addNow(copy, options))
+    return this[sendLimit](limit => {
+      if (this.#unprepared === undefined) return this.#addNow(limit.sending(jobs), options)
+      const copy = [...jobs]
+      return this.#write(
+        options.signal,
+        async () => await this.#addNow(limit.sending(copy), options),
+      )
+    }, options)
   }
 
   /** Starts a call that serializes job data, after the earlier ones. */
@@ -748,13 +763,13 @@ export class Queue<
       kind: 'worker',
       closed: closed.signal,
       close,
-      unlimitedClose: unlimitedCloseOf(worker, close),
       defaultCloseMs,
       closeOverrunMs,
       hasUnconfirmedResults: () => worker[hasUnconfirmedResults](),
       destroy: () => worker[destroy](),
     })
     this.#workers.add(worker)
+    worker[waitForSchema](this.#schemaWaitMs)
     void this.#opened.declaring?.onWorker()
     void worker[start]().finally(() => {
       this.#workers.delete(worker)

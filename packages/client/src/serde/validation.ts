@@ -34,7 +34,15 @@ export function outputOf(result: Validation | Promise<Validation>): unknown {
     throw new TypeError('the schema must validate synchronously, but it returned a promise')
   }
   if (result.issues === undefined) return result.value
-  throw new TypeError(issuesText(result.issues))
+  throw Object.defineProperty(new TypeError(issuesText(result.issues)), rejection, { value: true })
+}
+
+/** Global, because the serde may come from another bundle than the queue. */
+const rejection = Symbol.for('klamm.schemaRejection')
+
+/** Whether `outputOf` has thrown it for a value that another version of the schema may accept. */
+export function isSchemaRejection(error: unknown): boolean {
+  return rejection in Object(error)
 }
 
 const maxListedIssues = 100

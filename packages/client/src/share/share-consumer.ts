@@ -9,7 +9,6 @@ import type { ClientCore } from '../core.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
 import { warnOfIgnored } from '../ignored-options.ts'
 import { positiveInt32 } from '../option-checks.ts'
-import { noteCloseTimeout } from '../unlimited-close.ts'
 import { ShareEngine } from './share-engine.ts'
 import type { ShareConsumerEvents } from './share-events.ts'
 import type { ShareMessage } from './share-message.ts'
@@ -181,7 +180,6 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkCloseTimeout(timeoutMs)
     this.#isClosing = true
-    noteCloseTimeout(this)
     this.#engine.limitStop(timeoutMs)
     await this.#close()
   }

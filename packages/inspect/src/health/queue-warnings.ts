@@ -1,6 +1,5 @@
 // The health warnings about a queue or one of its partitions, for brokers, the CLI and the console.
 
-import type { Replaced } from '@klamm/protocol/declarations'
 import { type Finding, type HealthCode, messagesOf } from '@klamm/protocol/health-codes'
 import {
   type Stuck,
@@ -16,7 +15,7 @@ import { invalidJobProblems } from './subscriptions.ts'
 interface Facts
   extends Pick<
     StoreSummary,
-    'stuck' | 'unhandled' | 'held' | 'heldAfterCrash' | 'invalid' | 'replaced' | 'overdue'
+    'stuck' | 'unhandled' | 'held' | 'heldAfterCrash' | 'invalid' | 'overdue'
   > {
   readonly oldestWaitingMs: number
   readonly counts: { readonly dead: number }
@@ -60,18 +59,6 @@ function waitFindings(facts: Facts): Finding[] {
     ...coded('queue_no_handler', textsOf(stuckWithoutHandler([facts]))),
     ...coded('queue_replay', textsOf(stuckInReplay([facts]))),
     ...coded('queue_invalid_jobs', invalidJobProblems(facts.invalid)),
-    ...coded('queue_redeclared', replacedProblems(facts.replaced)),
-  ]
-}
-
-function replacedProblems(replaced: Replaced | undefined): string[] {
-  if (replaced === undefined) return []
-  const names = [
-    ...replaced.schedulers.map(id => `the scheduler ${JSON.stringify(id)}`),
-    ...replaced.settings.map(name => `the setting ${JSON.stringify(name)}`),
-  ]
-  return [
-    `a process without a worker has changed or removed what a worker declared: ${names.join(', ')}. Unless that was intended, restart a worker. With defaults: '0.7', only workers make such changes.`,
   ]
 }
 

@@ -7,7 +7,6 @@ import {
   declarationLimits,
   hasEnded,
   mayReplace,
-  type Replaced,
   runsAfter,
   type SchedulerChange,
   type SchedulerDeclaration,
@@ -120,35 +119,11 @@ function replaceAll(
     }
   }
   const hadWorker = hasWorker || (stored?.by.build === by.build && stored?.hadWorker) || undefined
-  const replaced = hadWorker ? undefined : replacedBy(store, stored, changes)
-  const next: SchedulerDeclaration = { by, ids, problems, hadWorker, replaced, tickedAt }
+  const next: SchedulerDeclaration = { by, ids, problems, hadWorker, tickedAt }
   if (changes.length > 0 || stored === undefined || textOf(stored) !== textOf(next)) {
     store.rows.write(kinds.declaration, next)
   }
   return { changes, problems }
-}
-
-/** For the changes of a process without a worker. */
-function replacedBy(
-  { nowMs }: Store,
-  stored: SchedulerDeclaration | undefined,
-  changes: readonly SchedulerChange[],
-): SchedulerDeclaration['replaced'] {
-  const added = changes.flatMap(([id, change]) => (change === 'added' ? id : []))
-  const { ids: all = [], at = nowMs } = stored?.hadWorker
-    ? { ids: changes.map(([id]) => id) }
-    : (stored?.replaced ?? {})
-  const ids = all.filter(id => !added.includes(id))
-  return ids.length > 0 ? { ids, at } : undefined
-}
-
-/** Undefined if there is nothing to warn of. */
-export function replacedIn(store: Store): Replaced | undefined {
-  if (store.address.partition !== 0) return undefined
-  const { ids = [], at = 0 } = readDeclaration(store)?.replaced ?? {}
-  const schedulers = store.nowMs - at < declarationLimits.removedMs ? ids : []
-  const settings = store.rules.replacedSettings
-  return schedulers.length + settings.length > 0 ? { settings, schedulers } : undefined
 }
 
 function textOf({ by, ids, problems, hadWorker }: SchedulerDeclaration): string {

@@ -37,7 +37,7 @@ import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { agreesOnState, queueHeldBy } from './claiming.ts'
 import { heldAfterCrash } from './crash-holds.ts'
-import { declarationsOf, describeSchedulers, replacedIn } from './declared-schedulers.ts'
+import { declarationsOf, describeSchedulers } from './declared-schedulers.ts'
 import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { describeMessages } from './erasing.ts'
@@ -142,7 +142,6 @@ export function judgedSummaryOf(store: Store): StoreSummary {
     ...judge(store, summary),
     unhandled: unhandledJobs(store),
     held: heldJobs(store),
-    replaced: replacedIn(store),
     heldAfterCrash: heldAfterCrash(store),
   }
 }

@@ -1,6 +1,6 @@
 // Reads the settings of a store from the configs of its topic, group and dead letter topic.
 
-import { declaredConfig, parseSettingsHead, replacedSettings } from '@klamm/protocol/declarations'
+import { declaredConfig, parseSettingsHead } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
 import { featuresAt, newestLevel } from '@klamm/protocol/levels'
@@ -70,7 +70,6 @@ export function storeRules(
     cloneId: cloneIdOf(image, topicId),
     has: featuresAt(newestLevel),
     settingsRevision: declared?.revision ?? 0,
-    replacedSettings: replacedSettings(declared),
     source: partitionIndex === 0 ? sourceOf(image, topicName) : undefined,
   }
 }

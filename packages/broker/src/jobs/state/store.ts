@@ -57,8 +57,6 @@ export interface StoreRules {
   readonly has: Features
   /** Of the group config `klamm.declared`; 0 without it. */
   readonly settingsRevision: number
-  /** See `Replaced`. */
-  readonly replacedSettings: readonly string[]
   /** The topic that may feed this partition, while it exists. */
   readonly source?: SourceTopic | undefined
 }

@@ -4,6 +4,12 @@ import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import type { Kafka } from '../../kafka.ts'
 import { checkInteger, checkOneOf, mustBe } from '../../option-checks.ts'
+import {
+  noLimit,
+  type SendLimit,
+  sendTimeoutOf,
+  type Timed,
+} from '../../queue/adding/send-timeout.ts'
 import { msOf } from '../../queue/common/durations.ts'
 import { type TopicSettings, topicsOfClient } from '../../queue/definitions/events.ts'
 import { checkLabel, checkNames, quotedTable } from '../../queue/options/options.ts'
@@ -16,7 +22,6 @@ import { unlessDryRun } from '../deploy-link.ts'
 import { named } from '../job-kind.ts'
 import { type Client, clientFrom } from '../opening.ts'
 import { checkSameRelease } from '../same-release.ts'
-import { noLimit, type SendLimit, sendTimeoutOf, type Timed } from '../send-timeout.ts'
 import { serdeOver } from '../serdes.ts'
 import { Values } from '../values.ts'
 import type { AnyEvents, DefineTopicOptions } from './types.ts'

@@ -236,7 +236,6 @@ export async function summarize({
       invalid: sums(all.flatMap(each => each.invalid ?? [])),
     }),
     ...(stuck && { stuck }),
-    ...(all[0]?.replaced && { replaced: all[0].replaced }),
     ...(all.some(each => each.overdue) && sums(all.map(({ overdue = 0 }) => ({ overdue })))),
     totals: sums(all.map(({ totals }) => totals)),
     lastError: errors.sort((a, b) => b.at - a.at)[0],

@@ -5,8 +5,9 @@ import { Buffer } from 'node:buffer'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
-import { checkInteger, checkNumber, checkOneOf, formatValue } from '../../option-checks.ts'
-import { inMs } from '../common/durations.ts'
+import { checkInteger, checkNumber, checkOneOf, formatValue, mustBe } from '../../option-checks.ts'
+import { sendTimeoutOf } from '../adding/send-timeout.ts'
+import { inMs, msOf } from '../common/durations.ts'
 import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs, yearMs } from '../common/limits.ts'
 import { checkHeaders } from '../payloads/job-headers.ts'
 import { schedulerPrefix } from '../payloads/records.ts'
@@ -142,11 +143,15 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
       'state',
       'outboxTable',
       'version',
+      'sendTimeout',
+      'schemaWait',
       'signal',
     ],
   )
   if (options.outboxTable !== undefined) quotedTable('outboxTable', options.outboxTable)
   if (options.version !== undefined) checkInteger('version', options.version, 1, jobLimits.version)
+  sendTimeoutOf('a queue', options.sendTimeout)
+  schemaWaitMsOf(options.schemaWait)
   checkOneOf('takeOver', options.takeOver, [true, false])
   checkOneOf('create', options.create, [true, false])
   for (const name of ['data', 'result', 'output', 'steps', 'state'] as const) {
@@ -166,6 +171,16 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
     throw invalid(`${given} must not be set with create: false, because ${reason}`)
   }
   checkSettings(options, checkNames)
+}
+
+const defaultSchemaWaitMs = 3_600_000
+
+/** Undefined for false. Throws ERR_INVALID_ARGUMENT. */
+export function schemaWaitMsOf(given: unknown = defaultSchemaWaitMs): number | undefined {
+  if (given === false) return undefined
+  const ms = msOf('schemaWait', given)
+  if (Number.isInteger(ms) && ms >= 0 && ms <= maxTimerMs) return ms
+  throw mustBe('schemaWait', "false, or a duration of at most 24 days, such as '1h'", given)
 }
 
 /**

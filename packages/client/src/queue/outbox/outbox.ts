@@ -11,7 +11,6 @@ import { pause } from '../../network/retry.ts'
 import { within } from '../../network/with-timeout.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { Producer } from '../../producer/producer.ts'
-import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
 import { defaultDedupMs, maxTimerMs } from '../common/limits.ts'
 import { asError } from '../errors/thrown.ts'
 import { checkNames, limitOf } from '../options/options.ts'
@@ -87,10 +86,7 @@ export async function openOutbox(
   let outbox: Outbox | undefined
   const destroy = (): Promise<void> => core[Symbol.asyncDispose]()
   const close = (timeoutMs: number): Promise<void> => outbox?.close({ timeoutMs }) ?? destroy()
-  const unlimitedClose = unlimitedCloseOf(core, close)
-  queues.owner?.adopt(
-    ownedClient(core, { isConsumer: true, kind: 'outbox', close, unlimitedClose }),
-  )
+  queues.owner?.adopt(ownedClient(core, { isConsumer: true, kind: 'outbox', close }))
   try {
     checkOutboxOptions(options)
     const database = databaseOf('pool', options.pool)
@@ -181,7 +177,6 @@ export class Outbox implements AsyncDisposable {
     checkNames('close', options, ['timeoutMs'])
     const { timeoutMs = defaultCloseMs } = options
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
-    noteCloseTimeout(this.#core)
     this.#closing.abort()
     await waitAtMost(Promise.all(this.#sending.values()), this.#core.env.clock, timeoutMs)
     await this.#destroy()

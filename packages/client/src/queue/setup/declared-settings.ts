@@ -147,10 +147,15 @@ export class DeclaredSettings implements DeclaredPart {
     const running = state.revision === listed.revision ? listed : { ...listed, isComplete: false }
     const settings = new Map<string, Declared<SettingValue>>()
     // Such a call may have resolved already, so it must not undo a later one.
-    const onlyRecords = this.#definition === undefined && this.urgency === 'unchanged'
+    const onlyRecords =
+      this.#definition === undefined && (this.urgency === 'unchanged' || !isOpening)
     for (const [name, value] of this.values) {
       if (this.#skipsTopics && name in topicDefaults) continue
-      if (onlyRecords && !isSame(value, valueInEffect(state.configs, name))) continue
+      const isOverridden = state.sources.overrides[name] !== undefined && !isOpening
+      const current = isOverridden
+        ? state.sources.declared[name]?.value
+        : valueInEffect(state.configs, name)
+      if (onlyRecords && !isSame(value, current)) continue
       const by = declarerOf(name, value)
       if (by !== undefined) settings.set(name, { value, by })
     }

@@ -122,18 +122,19 @@ export class Declaring {
   /**
    * Declares again, as a process with a worker. Resolves when the values that had waited for that
    * apply, so that the worker does not start with the earlier rate. The rest is only recorded.
+   * An operator is no owner: its values last until the next deploy.
    */
-  onWorker(isOwner = false): Promise<unknown> {
+  onWorker(isOwner = true): Promise<unknown> {
     if (this.#withWorker !== undefined) return this.#withWorker
     const { core } = this.#context
-    if (this.build !== undefined || this.#own.worker === undefined) this.#own.worker = { isOwner }
+    if (isOwner || this.#own.worker === undefined) this.#own.worker = { isOwner }
     const parts = [...this.#parts].concat(this.#ofCall ?? [])
     const waiting = parts.filter(({ needsWorker }) => needsWorker)
     const applied = Promise.all(
       waiting.map(part => this.#applyNow(part).catch(error => this.#failed(part, error))),
     )
     if (parts.some(({ values }) => values.size > 0)) {
-      const recorded = applied.then(() => this.refresh())
+      const recorded = applied.then(() => (this.#ofCall ? this.#recordCall() : this.refresh()))
       // An owner must be recorded before it works: it may be gone by its first heartbeat.
       if (isOwner) this.#withWorker = waitAtMost(recorded, core.env.clock, declareWaitMs.changed)
     }
@@ -142,6 +143,8 @@ export class Declaring {
   }
 
   async #first(part: DeclaredPart): Promise<void> {
+    // Opening does not wait long for unchanged values, so a worker may start meanwhile.
+    const hadWorker = this.#withWorker !== undefined
     try {
       const round = this.build === undefined ? this.#roundOfCall() : this.#round(part.schedulerIds)
       await part.apply(await round)
@@ -150,8 +153,19 @@ export class Declaring {
       if (isInvalid || part.urgency === 'required') throw error
       if (part.urgency === 'changed') this.#failed(part, error)
     }
-    if (this.build !== undefined) this.#keep(part)
-    else if (part.needsWorker) this.#ofCall = part
+    if (this.build !== undefined) return this.#keep(part)
+    this.#ofCall = part
+    if (!hadWorker && this.#withWorker !== undefined) await this.#recordCall()
+  }
+
+  /** Marks the settings of `kafka.queue` as those of a worker. */
+  async #recordCall(): Promise<void> {
+    const part = this.#ofCall
+    try {
+      await part?.apply(await this.#roundOfCall())
+    } catch (error) {
+      if (part && !isTransient(error)) this.#failed(part, error)
+    }
   }
 
   #failed(part: DeclaredPart, error: unknown): void {

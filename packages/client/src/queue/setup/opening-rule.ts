@@ -81,7 +81,7 @@ export async function declareSettings(
   const state = usesRule ? stateOf(stored.configs) : undefined
   const declaring = new Declaring(context, build, state?.sources.newest?.by.build)
   // An operator may replace whatever a worker may.
-  if (options.isOverride === false) await declaring.onWorker()
+  if (options.isOverride === false) await declaring.onWorker(false)
   const values = valuesOf(options, context.topics)
   const irreversible = { partitions: asked.partitions, priorities: asked.priorities }
   const names = [...valuesOf(asked, context.topics).keys()]

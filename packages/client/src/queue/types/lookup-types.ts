@@ -1,7 +1,6 @@
 // The public types for looking up and changing jobs and groups. Durations are in ms, and times in
 // ms since the epoch.
 
-import type { Replaced } from '@klamm/protocol/declarations'
 import type { QueueHold, Stuck } from '@klamm/protocol/job-holds'
 import type { JobDependency, JobReference } from './flow-types.ts'
 import type { JobHold } from './replay-types.ts'
@@ -249,8 +248,6 @@ export interface QueueSummary {
   readonly heldBy: QueueHold | undefined
   /** @private Why jobs wait until somebody acts. */
   readonly stuck?: Stuck | undefined
-  /** @private */
-  readonly replaced?: Replaced | undefined
   /** @private The active jobs that seem to hang. Missing if there are none. */
   readonly overdue?: number | undefined
   /**

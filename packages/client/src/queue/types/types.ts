@@ -3,7 +3,7 @@
 
 import type { TransactionScope } from '../../producer/transaction/transaction.ts'
 import type { Deserializer, Serde } from '../../serde/serde.ts'
-import type { WithDurations } from './duration-types.ts'
+import type { Duration, WithDurations } from './duration-types.ts'
 import type { FurtherSteps, JobDependency, Steps } from './flow-types.ts'
 import type { DataOf, Provided } from './inferred-types.ts'
 import type { Queryable, SqlClient } from './outbox-types.ts'
@@ -135,6 +135,17 @@ export interface QueueOptions<
    * it or it has configs of its own. This cannot be undone. Default: false.
    */
   readonly takeOver?: boolean | undefined
+  /**
+   * How long a job whose data the schema of `json(schema)` rejects waits for a worker that accepts
+   * it. With false, it is a dead letter immediately. Default: 1 hour.
+   */
+  readonly schemaWait?: Duration | false | undefined
+  /**
+   * How long `add`, `addBulk`, `addFlow` and `signal` wait for the cluster, except with `db` or
+   * `transaction`. They then reject with ERR_DELIVERY_TIMEOUT; see its `mayBeStored`. With false,
+   * the client retries for 2 minutes or more. Default: 15 s.
+   */
+  readonly sendTimeout?: Duration | false | undefined
   /** Aborts the opening of the queue. */
   readonly signal?: AbortSignal | undefined
   /** @private False for tools: a queue in an earlier format is refused instead of migrated. */

@@ -10,6 +10,7 @@ import {
 } from '@klamm/protocol/jobs'
 import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
+import { isSchemaRejection } from '../../serde/validation.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
 import { heldDelayMs } from '../common/limits.ts'
@@ -85,7 +86,8 @@ export class Attempt<Data, Result> implements Holder {
     try {
       this.job = this.#decode()
     } catch (error) {
-      // Decoding would fail in the same way on every attempt.
+      // Decoding would fail in the same way on every attempt, but maybe not in another build.
+      if (isSchemaRejection(Object(error).cause)) Object(error).isFromSchema = true
       this.#end = { type: 'threw', error: error as Error }
       if (held.revoked === undefined) this.#fail(error, true)
     }

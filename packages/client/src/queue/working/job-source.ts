@@ -31,7 +31,7 @@ export interface WorkerParts<Data, Result> {
   readonly runner: Runner<Data, Result>
   /** For the worker of a definition: the job names that it has handlers for, and their hash. */
   handled?: { readonly names: ReadonlySet<string>; readonly build: number }
-  /** The option `schemaWait` of its definition. */
+  /** The option `schemaWait`. */
   schemaWaitMs?: number | undefined
   readonly inScope: JobScope
   /** If set, its handler runs instead of `runner`. */

@@ -7,7 +7,6 @@ import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
-import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
 import type { QueueContext } from '../cluster/stored-queue.ts'
 import { inMs } from '../common/durations.ts'
 import {
@@ -23,6 +22,7 @@ import {
   retire,
   type ThreadLink,
   threadLink,
+  waitForSchema,
   whenClosed,
   whenLoaded,
 } from '../definitions/definitions.ts'
@@ -218,7 +218,6 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     const { timeoutMs = defaultCloseMs } = inMs<{ timeoutMs?: number | undefined }>(options)
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
     const { clock } = this.#core.env
-    noteCloseTimeout(this)
     const abortAtMs = clock.monotonicMs() + timeoutMs
     if (abortAtMs < this.#abortAtMs) {
       this.#abortAtMs = abortAtMs
@@ -250,9 +249,13 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     await this.close()
   }
 
+  /** @private */
+  [waitForSchema](ms: number | undefined): void {
+    this.#parts.schemaWaitMs = ms
+  }
+
   /** @private Declares the names of the jobs that its handler does not release. Call it at once. */
-  [handleOnly](names: readonly string[], declared?: object, schemaWaitMs?: number): void {
-    this.#parts.schemaWaitMs = schemaWaitMs
+  [handleOnly](names: readonly string[], declared?: object): void {
     const build = buildOf(names, declared)
     this.#parts.handled = { names: new Set(names), build }
   }
@@ -285,7 +288,8 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     const message = 'a new worker has replaced the earlier one; to run both, give each a name'
     const mayBeReload = /^(development|dev|local|test)$/.test(process.env.NODE_ENV ?? '')
     this.#core.env.log[mayBeReload ? 'info' : 'warn'](message, { queue: this.#queueName })
-    void unlimitedCloseOf(this, timeoutMs => this.close({ timeoutMs })).start()
+    // The earliest deadline of several calls applies, so a default would cut a later one short.
+    void this.close({ timeoutMs: maxTimerMs })
   }
 
   /** @private Stops at once, without waiting for brokers. */

@@ -19,8 +19,6 @@ export interface Sources<Value> {
   readonly declared: ByName<Declared<Value>>
   /** `replaced` is the stored value that applies again afterwards, unless one is declared. */
   readonly overrides: ByName<{ readonly value: Value; readonly replaced?: Value | undefined }>
-  /** What processes with a worker have declared. Health warns where `declared` differs. */
-  readonly ofWorkers?: ByName<Value> | undefined
   /** The definition of the process that started last, and when it was recorded. */
   readonly newest?: (Definition & { readonly at: number }) | undefined
 }
@@ -99,7 +97,7 @@ export function declare<Value>(
       return name === 'ordered' && `${next.value}` === 'true' ? { ...old, value: next.value } : old
     if (next.by.build === undefined) {
       // Without an answer of partition 0, the call has no time of its own.
-      return isUnchanged
+      return isUnchanged && (old.by.isOwner || !next.by.isOwner)
         ? old
         : { ...next, by: { ...next.by, since: next.by.since || old.by.since } }
     }
@@ -112,8 +110,6 @@ export function declare<Value>(
   }
   for (const [name, next] of settings) {
     declared[name] = afterDeclaring(name, next)
-    if (next.by.workerSince !== undefined && isSame(declared[name].value, next.value))
-      sources.ofWorkers = { ...sources.ofWorkers, [name]: next.value }
     const [was, wanted] = [wantedValue(before, name), wantedValue(sources, name)]
     const isChanged = !isSame(was ?? stored[name], wanted)
     if (isChanged || (isOpening && !isSame(stored[name], wanted))) writes.set(name, wanted)
@@ -166,16 +162,14 @@ export function remove<Value>(
   names: readonly string[],
 ): Decision<Value> {
   const [declared, overrides] = [{ ...sources.declared }, { ...sources.overrides }]
-  const ofWorkers = sources.ofWorkers && { ...sources.ofWorkers }
   const writes = new Map<string, Value | undefined>()
   for (const name of names.filter(each => (stored[each] ?? sources.declared[each]) !== undefined)) {
     const kept = overrides[name]
     declared[name] = undefined
-    if (ofWorkers) ofWorkers[name] = undefined
     overrides[name] = kept && { value: kept.value }
     writes.set(name, kept?.value)
   }
-  return checked({ sources: { ...sources, declared, overrides, ofWorkers }, writes })
+  return checked({ sources: { ...sources, declared, overrides }, writes })
 }
 
 export interface Provenance {
@@ -204,6 +198,6 @@ export function provenanceOf<Value>(
   const source = stored[name] === undefined ? 'default' : 'stored'
   if (wanted === undefined) return { source, undeclared, problem }
   const what = `${overridden ? 'the override' : 'the declared value'} ${JSON.stringify(wanted)}`
-  const cause = 'a config tool or a client before 0.6.0 may have replaced it'
+  const cause = 'a config tool may have replaced it'
   return { source, undeclared, problem: problem ?? `${what} is not in effect; ${cause}` }
 }

@@ -1,13 +1,13 @@
-// The option `sendTimeout` of definitions. It ends the caller's wait, and not a request in flight.
+// The option `sendTimeout`. It ends the caller's wait, and not a request in flight.
 
-import type { Timer } from '@klamm/base/env'
-import { nodeClock } from '../default-env.ts'
-import { KafkaError } from '../errors.ts'
-import type { Kafka } from '../kafka.ts'
-import { mustBe } from '../option-checks.ts'
-import { msOf } from '../queue/common/durations.ts'
-import { maxTimerMs } from '../queue/common/limits.ts'
-import type { AddOptions } from '../queue/types/types.ts'
+import type { Clock, Timer } from '@klamm/base/env'
+import { nodeClock } from '../../default-env.ts'
+import { KafkaError } from '../../errors.ts'
+import type { Kafka } from '../../kafka.ts'
+import { mustBe } from '../../option-checks.ts'
+import { msOf } from '../common/durations.ts'
+import { maxTimerMs } from '../common/limits.ts'
+import type { AddOptions } from '../types/types.ts'
 
 /** The limit of one call. Its methods return their argument, and add no wait that could reorder. */
 export interface SendLimit {
@@ -22,28 +22,35 @@ export type Timed = <T>(
   options?: Pick<AddOptions, 'db' | 'transaction'>,
 ) => Promise<T>
 
+/** The `Timed` of a queue or of a definition's job, which a flow takes from its first job. */
+export const sendLimit: unique symbol = Symbol.for('klamm.sendLimit')
+
 const defaultMs = 15_000
 
 export const noLimit: SendLimit = { start: client => client, sending: target => target }
 
-/** Throws ERR_INVALID_ARGUMENT. */
-export function sendTimeoutOf(subject: string, given: unknown = defaultMs): Timed {
+/** With a `clock`, the time starts at the call. Throws ERR_INVALID_ARGUMENT. */
+export function sendTimeoutOf(subject: string, given: unknown = defaultMs, clock?: Clock): Timed {
   if (given === false) return call => call(noLimit)
   const ms = msOf('sendTimeout', given)
   if (!(Number.isInteger(ms) && ms > 0 && ms <= maxTimerMs))
     throw mustBe('sendTimeout', "false, or a duration from 1 ms to 24 days, such as '15s'", given)
   // A write that went on after its caller's rollback would be outside the transaction.
   return (call, options) =>
-    (options?.db ?? options?.transaction) ? call(noLimit) : limited(subject, ms, call)
+    (options?.db ?? options?.transaction) ? call(noLimit) : limited(subject, ms, clock, call)
+}
+
+export function timedFlow(jobs: unknown): Timed {
+  return (Array.isArray(jobs) && jobs[0]?.queue?.[sendLimit]) || sendTimeoutOf('a flow')
 }
 
 function limited<T>(
   subject: string,
   ms: number,
+  clock: Clock | undefined,
   call: (limit: SendLimit) => Promise<T>,
 ): Promise<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>()
-  let timer: Timer | undefined
   let error: KafkaError | undefined
   let mayBeStored = false
   const expire = (): void => {
@@ -53,6 +60,7 @@ function limited<T>(
     error = new KafkaError('ERR_DELIVERY_TIMEOUT', message, { mayBeStored })
     reject(error)
   }
+  let timer: Timer | undefined = clock?.setTimer(ms, expire)
   const limit: SendLimit = {
     start(client) {
       timer ??= (client.origin?.().options.env?.clock ?? nodeClock).setTimer(ms, expire)
