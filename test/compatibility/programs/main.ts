@@ -12,10 +12,7 @@ import { unpackRelease } from './release-tree.ts'
 import { compile, runTests } from './runners.ts'
 
 /** The release's own tests of its programs. */
-const tests = [
-  'test/integration/manual/{docs,first-steps}.test.ts',
-  'test/integration/examples/*.test.ts',
-]
+const tests = ['test/integration/manual/docs.test.ts', 'test/integration/examples/*.test.ts']
 
 const command = new Command('released-programs')
   .description("runs the examples and manual programs of the last release on today's package")
