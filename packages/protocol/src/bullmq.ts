@@ -102,7 +102,6 @@ export interface BullmqPast {
   readonly failure?: BullmqFailure | undefined
   readonly processedOn?: number | undefined
   readonly failedOn?: number | undefined
-  /** Brokers before 0.8.0 refuse these four. */
   readonly completed?: { readonly on: number; readonly result: Base64 } | undefined
   readonly processedBy?: string | undefined
   readonly deduplicationId?: string | undefined
@@ -284,7 +283,7 @@ export interface BullmqCommands {
   ]
   /**
    * Continues the other system's numbers, and its rate limit's window. False if the queue has had
-   * jobs before its first import. This one and the next need brokers of 0.8.0.
+   * jobs before its first import.
    */
   importQueue: [
     {

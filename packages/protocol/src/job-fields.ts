@@ -181,7 +181,7 @@ export interface FlowNode {
    * group goes to the partition of that group.
    */
   readonly partitions?: number | undefined
-  /** Without `dedup`, which needs `klamm.version` 6, its id must be new. */
+  /** Without `dedup`, its id must be new. */
   readonly job: NewJob
   /** Indexes of earlier nodes. */
   readonly dependsOn: readonly number[]
@@ -215,7 +215,6 @@ export interface SchedulerDefinition {
   readonly skipsOverlap?: boolean | undefined
   readonly name: string
   readonly data: Base64 | null
-  /** Needs `klamm.version` 6. */
   readonly headers?: JobPayload['headers']
   readonly rules?: JobRules | undefined
 }
@@ -223,7 +222,7 @@ export interface SchedulerDefinition {
 /** A moment of a partition: its leader's time, and the number of its last job. */
 export type JobMark = readonly [at: number, lastNumber: number]
 
-/** A job must meet all of them. Those from `error` on need `klamm.version` 5. */
+/** A job must meet all of them. */
 export interface JobCriteria {
   readonly name?: string | undefined
   readonly group?: string | undefined

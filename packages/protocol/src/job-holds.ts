@@ -16,7 +16,7 @@ export type QueueHold = 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' 
  * - `group_hanging`, `group_failing`, `group_paused`: the running jobs of a tenant or key are
  *   overdue, the first job of a key fails again and again, or a tenant or key is paused.
  * - `no_handler`: no worker has a handler for the jobs' names. Brokers send `unhandled` in its
- *   place, because the tools of 0.5.0 fail on a reason that they do not know.
+ *   place.
  * - `replay`: the workers cannot replay the jobs. Brokers send `held` in its place.
  */
 export const stuckReasons = [
@@ -78,7 +78,7 @@ export interface StepHold {
   readonly reason: HoldReason
   /** With `missing`: the first step that the handler waits for, and the job has not stored. */
   readonly newStep?: string | undefined
-  /** With `missing`, from `klamm.version` 8: the replay has failed with this error. */
+  /** With `missing`: the replay has failed with this error. */
   readonly error?: string | undefined
 }
 

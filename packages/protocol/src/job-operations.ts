@@ -45,8 +45,8 @@ export interface JobOperations {
   /**
    * Ends the intents of the ids, so that no job which this operation has missed is added later.
    * Returns whether each is reserved. Refused with INVALID_PARTITIONS while the partition knows of
-   * fewer than `partitions`, because it would accept jobs that were checked in too few. From
-   * `klamm.version` 7, null stands for an id that is free, but whose latest job is here.
+   * fewer than `partitions`, because it would accept jobs that were checked in too few. Null stands
+   * for an id that is free, but whose latest job is here.
    */
   contest: [
     { readonly ids: readonly string[]; readonly partitions: number },
@@ -54,26 +54,25 @@ export interface JobOperations {
   ]
   /**
    * For each id, the number of the latest unfinished job with it, or 0. Changes nothing. With
-   * `orLatest`, which needs `klamm.version` 7, the id's latest job counts in any state.
+   * `orLatest`, the id's latest job counts in any state.
    */
   unfinished: [
     { readonly ids: readonly string[]; readonly orLatest?: boolean | undefined },
     readonly number[],
   ]
   /**
-   * The id's latest job, if it is here, and this partition's latest unfinished one.
-   * Changes nothing. Needs `klamm.version` 7.
+   * The id's latest job, if it is here, and this partition's latest unfinished one. Changes
+   * nothing.
    */
   locate: [
     { readonly id: string },
     { readonly latest?: LocatedJob | undefined; readonly unfinished?: LocatedJob | undefined },
   ]
-  /** A job in another partition has taken the id from this one. Needs `klamm.version` 7. */
+  /** A job in another partition has taken the id from this one. */
   yieldId: [{ readonly id: string; readonly number: number }, true]
   /**
    * Replaces the job with this id and number by one that another partition has got. `at` is the
-   * `addedHeader` of that one, and needs `klamm.version` 6. From level 7, it includes `yieldId`,
-   * and the earlier jobs with the id.
+   * `addedHeader` of that one. It includes `yieldId`, and the earlier jobs with the id.
    */
   replace: [
     { readonly id: string; readonly number: number; readonly at?: number | undefined },
@@ -102,8 +101,8 @@ export interface JobOperations {
   /**
    * The state before; null for an unknown id. An active job is cancelled at once, and its worker is
    * told. Also ends the reservation of the id. With `at`, the time by the client's clock, it also
-   * cancels the jobs that were added until then and reach the partition later. `children`,
-   * which needs `klamm.version` 6, passes it on to the jobs that the job has invoked, and theirs.
+   * cancels the jobs that were added until then and reach the partition later. `children` passes it
+   * on to the jobs that the job has invoked, and theirs.
    */
   cancel: [
     {
@@ -115,8 +114,8 @@ export interface JobOperations {
   ]
   /**
    * Deletes a job with its history, and ends the reservation of its id. False if it is unknown or
-   * not in the state `only`. Refused for an active job. `addedAt`, which needs `klamm.version` 7,
-   * is the time of a job with the id that the client has added to a transaction or an outbox.
+   * not in the state `only`. Refused for an active job. `addedAt` is the time of a job with the id
+   * that the client has added to a transaction or an outbox.
    */
   remove: [
     {
@@ -125,7 +124,7 @@ export interface JobOperations {
       readonly addedAt?: number | undefined
       /** As for `update`. */
       readonly number?: number | undefined
-      /** Leaves all but the id's latest job in the queue. Needs `klamm.version` 7. */
+      /** Leaves all but the id's latest job in the queue. */
       readonly ifLatest?: boolean | undefined
     },
     boolean,
@@ -140,7 +139,7 @@ export interface JobOperations {
       readonly id: string
       readonly only?: JobState | undefined
       readonly from?: string | undefined
-      /** Skips a failed undo, or goes on after a compensation. Needs `klamm.version` 6. */
+      /** Skips a failed undo, or goes on after a compensation. */
       readonly force?: boolean | undefined
     },
     boolean,
@@ -164,9 +163,9 @@ export interface JobOperations {
       readonly data?: Base64 | undefined
       readonly rules?: Omit<JobRules, 'group'> | undefined
       readonly runAt?: number | undefined
-      /** The job that `locate` has found. False if it is gone. Needs `klamm.version` 7. */
+      /** The job that `locate` has found. False if it is gone. */
       readonly number?: number | undefined
-      /** False unless the id's latest job is here, and unfinished. Needs `klamm.version` 7. */
+      /** False unless the id's latest job is here, and unfinished. */
       readonly ifLatest?: boolean | undefined
     },
     boolean,
@@ -183,7 +182,7 @@ export interface JobOperations {
       readonly group?: string | undefined
       readonly until?: number | undefined
       readonly cursor?: string | undefined
-      /** Asks for `reason`. Needs `klamm.version` 6. */
+      /** Asks for `reason`. */
       readonly explains?: boolean | undefined
     },
     {
@@ -213,7 +212,7 @@ export interface JobOperations {
   ]
   /**
    * Deletes some of the jobs, in any state, with their schedulers, rules and state. Repeat while
-   * there is a cursor. This one and the next need `klamm.version` 6.
+   * there is a cursor.
    */
   erase: [EraseRequest, EraseProgress]
   /** Deletes rows of the query `related`, whose jobs are gone. */
@@ -222,21 +221,21 @@ export interface JobOperations {
   reclaim: [{ readonly offset: number }, { readonly deadLetterTopic?: string | undefined }]
   /**
    * Declares a build's handlers to partition 0 of a subscription's queue. False if the subscription
-   * is new and `from` is missing. This one and the next need `klamm.version` 7, and are refused
-   * with INVALID_PARTITIONS if the leader knows the topic with another id or partition count.
+   * is new and `from` is missing. This one and the next are refused with INVALID_PARTITIONS if the
+   * leader knows the topic with another id or partition count.
    */
   subscribe: [
     {
       readonly handlers: EventHandlers
       readonly from?: TopicPosition | undefined
-      /** From level 8: it only completes the declaration of a known build. */
+      /** It only completes the declaration of a known build. */
       readonly amends?: boolean | undefined
     },
     boolean,
   ]
   /** Moves a subscription in its topic. False if the queue is none. */
   replay: [{ readonly from: TopicPosition }, boolean]
-  /** From level 8. Without `events`, it delivers all that have a handler, or drops all. */
+  /** Without `events`, it delivers all that have a handler, or drops all. */
   passedOver: [
     { readonly action: 'deliver' | 'drop'; readonly events?: readonly string[] | undefined },
     { readonly count: number },
@@ -257,7 +256,7 @@ export interface JobOperations {
    * removed from all others. Returns the sequence for the query `delivered`; 0 if that is done.
    */
   placeScheduler: [{ readonly scheduler: SchedulerDefinition }, number]
-  /** A declared scheduler needs `force`. That and the next three need `klamm.version` 7. */
+  /** A declared scheduler needs `force`. */
   removeScheduler: [{ readonly id: string; readonly force?: boolean | undefined }, boolean]
   /** Sent to partition 0. Replaces the declared schedulers, if `mayReplace` allows it. */
   declareSchedulers: [
@@ -290,7 +289,7 @@ export interface JobOperations {
       readonly name: string
       readonly value: Base64
       readonly at?: number | undefined
-      /** From level 6: its name may have been used before. Unique, to recognize its kept copies. */
+      /** Its name may have been used before. Unique, to recognize its kept copies. */
       readonly repeat?: string | undefined
     },
     boolean | 'kept',
@@ -298,8 +297,8 @@ export interface JobOperations {
   /** This one and the next two are false if the claim is not valid any more. */
   progress: [{ readonly claim: Claim; readonly value: Base64 }, boolean]
   /**
-   * From level 7. Stores what a worker's schema has made of a value, for `ClaimedJob.validations`.
-   * `index` counts those of the claim.
+   * Stores what a worker's schema has made of a value, for `ClaimedJob.validations`. `index` counts
+   * those of the claim.
    */
   keepValidation: [
     { readonly claim: Claim; readonly index: number; readonly value: Base64 },
@@ -341,8 +340,8 @@ export interface JobOperations {
     ),
   ]
   /**
-   * Precedes each call of the function of a step that has an undo. This one and the next need
-   * `klamm.version` 6, and are false if the claim is not valid for them.
+   * Precedes each call of the function of a step that has an undo. This one and the next are false
+   * if the claim is not valid for them.
    */
   registerUndo: [{ readonly claim: Claim } & Pick<StepStart, 'name' | 'replay'>, boolean]
   /** The undo of the step has succeeded. */

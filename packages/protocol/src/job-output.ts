@@ -50,7 +50,7 @@ export interface OutputWrite {
   readonly keeps?: string | undefined
   /**
    * More for a replay, which the store only keeps. Like `keeps`, it says that the handler has gone
-   * past its values outside steps. This and the following fields need `klamm.version` 6.
+   * past its values outside steps.
    */
   readonly marks?: string | undefined
   /** The last values outside steps, which it has not gone past: a step's callbacks wrote them. */
@@ -78,7 +78,7 @@ export interface OutputRead {
   readonly number?: number | undefined
   /** How many values to leave out. */
   readonly after: number
-  /** Asks for `OutputPage.voids`, without this many. Needs `klamm.version` 6. */
+  /** Asks for `OutputPage.voids`, without this many. */
   readonly voids?: number | undefined
 }
 
@@ -95,7 +95,7 @@ export interface OutputPage {
   readonly pieces: readonly OutputPiece[]
   /** In the order in which they became void. A page has no pieces until these are complete. */
   readonly voids?: readonly VoidValues[] | undefined
-  /** How many values are from before `klamm.version` 6, so that `voids` does not cover them. */
+  /** How many values were stored below `klamm.version` 6, which `voids` does not cover. */
   readonly untracked?: number | undefined
   /** For values that `voids` does not cover: a new attempt repeats only some outside steps. */
   readonly hasKept?: boolean | undefined

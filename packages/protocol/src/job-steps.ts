@@ -9,22 +9,22 @@ export interface StepStart {
   readonly after?: number | undefined
   /** The time since then, which the handler has spent outside steps. */
   readonly gapMs?: number | undefined
-  /** A hash of the handler's source, by which a replay sees a deploy. Needs `klamm.version` 6. */
+  /** A hash of the handler's source, by which a replay sees a deploy. */
   readonly code?: number | undefined
   /** In place of those three: the step whose function has begun it. */
   readonly outer?: string | undefined
   /** With `outer`: the `after` of the outermost step, which has no row until it ends. */
   readonly outerAfter?: number | undefined
-  /** The steps around `outer`, if any, innermost first. Needs `klamm.version` 6. */
+  /** The steps around `outer`, if any, innermost first. */
   readonly around?: readonly string[] | undefined
   /**
    * The classes that an earlier error did not match despite their names. An entry joins with dots:
    * the failure's `order`, the index among the error and its causes, the index of the name among
    * its classes, the hash of the tested class, and its index among the tested ones with that hash.
-   * The store does not read them. Needs `klamm.version` 7.
+   * The store does not read them.
    */
   readonly namesakes?: readonly string[] | undefined
-  /** Sets `ClaimedJob.replay`, and is not stored with the step. Needs `klamm.version` 7. */
+  /** Sets `ClaimedJob.replay`, and is not stored with the step. */
   readonly replay?: 'exact' | undefined
 }
 
@@ -59,11 +59,11 @@ export type StepWait = StepStart &
     | {
         readonly kind: 'event'
         readonly ms?: number | undefined
-        /** From level 6: it takes the next signal of this name, in place of its own name. */
+        /** It takes the next signal of this name, in place of its own name. */
         readonly event?: string | undefined
-        /** From level 7: removed waits. It takes the place of those that share an event with it. */
+        /** Removed waits. It takes the place of those that share an event with it. */
         readonly replaces?: readonly string[] | undefined
-        /** From level 7, in place of `event`: it takes the next signal with any of these names. */
+        /** In place of `event`: it takes the next signal with any of these names. */
         readonly events?: readonly string[] | undefined
       }
     | {
@@ -84,7 +84,7 @@ export interface JobStep extends StepStart {
   readonly startedAt: number
   /** Missing while the job waits for the step, and if it has `failedAt`. */
   readonly endedAt?: number | undefined
-  /** When its function failed for good. A worker of 0.3.0 takes the step as not ended. */
+  /** When its function failed for good. */
   readonly failedAt?: number | undefined
   /** The number of its end or failure among those of the job, from 1. */
   readonly order?: number | undefined

@@ -28,7 +28,7 @@ export const jobHeaders = {
   dedup: 'klamm.dedup',
   /**
    * In a schedule topic: the record or tombstone is dropped unless the waiting job with its id is
-   * the record at this offset. Brokers before 0.4.0 ignore it.
+   * the record at this offset.
    */
   ifOffset: 'klamm.if.offset',
   /**
@@ -53,7 +53,7 @@ export const jobHeaders = {
 /** On a dead letter that is the copy of a dead job in a job store. */
 export const storeCopyHeader = '__dlq.errors.store'
 
-/** On such a copy: the job's group or order key, or empty. Brokers before 0.5.0 do not write it. */
+/** On such a copy: the job's group or order key, or empty. */
 export const copyGroupHeader = '__dlq.errors.job.group'
 
 /** On a topic of `defineTopic`: the `retention.ms` that a definition has set, or `default`. */

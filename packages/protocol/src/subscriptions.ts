@@ -80,7 +80,7 @@ export interface EventHandlers {
   readonly events?: readonly string[] | undefined
   /** The name of a record without `eventHeader`. */
   readonly unnamed?: string | undefined
-  /** The other events of its definition. This and the following need `klamm.version` 8. */
+  /** The other events of its definition. */
   readonly known?: readonly string[] | undefined
   /** The names to skip, even if they have had a handler. */
   readonly skips?: readonly string[] | undefined

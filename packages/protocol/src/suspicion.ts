@@ -13,8 +13,8 @@ export type Suspicion = (typeof suspicions)[keyof typeof suspicions]
 
 /**
  * The id of a job store's worker ends with the id of the broker in its process, if there is one.
- * Brokers before 0.5.0 take that as any other id. `ownerId`, in lower-case letters and digits,
- * names the process if that has locked the broker's directory. Brokers before 0.8.0 ignore it.
+ * `ownerId`, in lower-case letters and digits, names the process if that has locked the broker's
+ * directory.
  */
 export function workerIdOn(id: string, brokerId = -1, ownerId?: string): string {
   if (brokerId < 0) return id

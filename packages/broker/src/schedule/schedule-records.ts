@@ -60,10 +60,7 @@ export const movedUntilHeader = `${reservedSchedulePrefix}moved.until`
 export const cancelHeader = `${reservedSchedulePrefix}cancel`
 export const keepEarlierHeader = `${reservedSchedulePrefix}keep.earlier`
 const missedCountHeader = `${reservedSchedulePrefix}missed`
-/**
- * Holds the numbers of a `TickHistory`. A broker of release 0.2.0 passes this header on to the
- * jobs, so it cannot have the reserved prefix: their retries would be rejected.
- */
+/** Holds the numbers of a `TickHistory`. Stored jobs may have it too, so it is not reserved. */
 const historyHeader = 'klamm.ticks'
 const moveKey = /^__klamm\.move\.(high|normal|low)\.(\d{1,9})\.\d{1,16}$/
 

@@ -31,7 +31,7 @@ export interface NodeHandle {
   announceStop?(how: StopKind): Promise<void>
   /** Transfers leaderships (unless the whole cluster stops), flushes and exits. */
   stop(how: StopKind): Promise<void>
-  /** See `Broker.closeBackup`. Missing while the supervisor of an older version runs the node. */
+  /** See `Broker.closeBackup`. Missing while the previous supervisor runs the node. */
   closeBackup?(
     step: 'closeClients' | 'upload',
   ): Promise<{ readonly problem: string | undefined } | undefined>

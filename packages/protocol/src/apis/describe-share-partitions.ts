@@ -57,8 +57,8 @@ export const DescribeSharePartitions = apiSchema({
          */
         finished: array({ firstOffset: int64(), lastOffset: int64() }),
         /**
-         * The records that members have accepted since this leader loaded the share partition; -1
-         * from brokers before 0.3.0. The following fields cover the same period.
+         * The records that members have accepted since this leader loaded the share partition.
+         * The following fields cover the same period.
          */
         accepted: int64({ tag: 0, default: -1 }),
         /** In ms since the epoch; -1 if no record was accepted. */

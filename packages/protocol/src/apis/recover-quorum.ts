@@ -67,7 +67,7 @@ export const RecoverQuorum = apiSchema({
     losses: array({ topic: string(), copy: string(), partitions: array(int32()) }),
     queues: array(string()),
     warnings: array(string()),
-    /** Whether the others could have gone on without this broker. Tagged fields are from 0.6.0. */
+    /** Whether the others could have gone on without this broker. */
     mayLackWrites: bool({ tag: 0, default: true }),
     /** The wall time of its last contact with a quorum; -1 if unknown. */
     lastContactMs: int64({ tag: 1, default: -1 }),

@@ -52,7 +52,7 @@ export function admit(store: Store, arrival: Arrival): Job | undefined {
   listJob(store, job)
   if (record?.error !== undefined) killJob(store, job, 'rejected', { error: record.error })
   else if (record !== undefined && store.oldClients.isCancelled(store, job)) cancelJob(store, job)
-  // Clients before 0.5.0 move the job of a transaction here from `Q.later`, with `dedup` 0.
+  // A job that replaces others may be one for which changes were kept.
   else if (isLate || dedup === 0) applyKept(store, job, given)
   if (links !== undefined) applyEarlyEndings(store, job)
   return job
