@@ -16,8 +16,9 @@ export const folderOrder: Readonly<Record<string, string>> = {
     network request quorum log partition produce fetch retention compaction replication coordinator
     backup tier schema-registry retry cron log-index schedule share jobs inspect disaster restore
     lease demotion apis server`,
-  'broker/src/jobs': `table state rules serving bullmq old-clients inbox share-consumers
-    subscriptions store-replica.ts report.ts stuck-log.ts job-stores.ts erasure deploy-rules.ts`,
+  'broker/src/jobs': `table state rules serving bullmq events migration forwarding inbox
+    share-consumers subscriptions store-replica.ts report.ts stuck-log.ts job-stores.ts erasure
+    deploy-rules.ts`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     queue-topic-warning.ts consumer producer pipeline share queue kafka.ts define kafkajs bullmq
     opentelemetry schema-registry deploy-check internal.ts`,
@@ -45,7 +46,7 @@ const keptOut: readonly { readonly of: string; readonly imports: string; readonl
     {
       of: 'packages/broker/src/jobs/{table,state,rules,serving,bullmq}/**',
       imports: 'packages/broker/src/{schedule,share}/**',
-      why: 'only the adapters of a job store for old clients and share consumers know those',
+      why: 'only the adapters of a job store for its other topics and for share consumers know those',
     },
     {
       of: 'packages/client/src/{*,!(queue)/**,queue/!(queue.ts|queue-inspector.ts)}',

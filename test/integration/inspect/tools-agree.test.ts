@@ -64,7 +64,7 @@ describe('internal topics and queues', () => {
     ]),
     ['topic trim dlq.mail --before end --yes', 'klamm queue discard mail'],
     ['topic alter mail -p 5', 'klamm queue alter mail --partitions'],
-    ['topic alter mail -c retention.ms=1', 'klamm queue cancel mail'],
+    ['topic alter mail -c cleanup.policy=compact', 'queue mail'],
     ['topic alter dlq.mail -c retention.ms=1', '--dead-letter-retention'],
     ['config set topic mail.later klamm.schedule.target=', 'delayed jobs'],
     ['config set group mail share.auto.offset.reset=latest', 'queue mail'],

@@ -2,7 +2,7 @@
 
 import { seeds } from '@klamm/base/testing'
 import { expect, test, vi } from 'vitest'
-import { ForwardingProgress } from '../../../packages/broker/src/jobs/old-clients/forwarding-progress.ts'
+import { ForwardingProgress } from '../../../packages/broker/src/jobs/forwarding/forwarding-progress.ts'
 import { config, simulateKafkaReaders, simulateKafkaWorkers } from './kafka-clients.ts'
 import { type Delivery, KafkaMember } from './kafka-member.ts'
 import { add, base64, StoreCluster } from './store-cluster.ts'

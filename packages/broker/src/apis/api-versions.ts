@@ -17,7 +17,7 @@ type Needs = Pick<
 
 /** Valid client software names and versions (KIP-511). */
 const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
-/** A connection does not keep a longer name and version. */
+/** A connection does not keep a longer name. */
 const maxSoftwareLength = 200
 
 export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
@@ -30,10 +30,9 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
       if (!softwareName.test(clientSoftwareName) || !softwareName.test(clientSoftwareVersion)) {
         return buildApiVersionsResponse(errorCodes.INVALID_REQUEST, [])
       }
-      const isShort = clientSoftwareName.length + clientSoftwareVersion.length <= maxSoftwareLength
+      const isShort = clientSoftwareName.length <= maxSoftwareLength
       if (context.connection !== undefined && isShort) {
-        // Klamm's clients send the version 0 when they ask again, to describe features.
-        context.connection.software ??= { name: clientSoftwareName, version: clientSoftwareVersion }
+        context.connection.software ??= { name: clientSoftwareName }
       }
     }
     if (context.apiVersion >= 5) {

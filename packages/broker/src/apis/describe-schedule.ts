@@ -12,7 +12,6 @@ import {
   type ItemOf,
   scheduleLists,
 } from '@klamm/protocol'
-import { knowsNoStores, withMovedJobs } from '../jobs/old-clients/delayed-listing.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { isWaiting, type ListedEntry } from '../schedule/core/schedule-index.ts'
 import { type ReadBudget, readEntries } from '../schedule/log-reads.ts'
@@ -62,8 +61,8 @@ export const describeSchedule = handler({
 })
 
 async function describe(
-  { partitions, schedules, jobStores }: Needs,
-  { listener, connection }: RequestContext,
+  { partitions, schedules }: Needs,
+  { listener }: RequestContext,
   { topic, list: code, sinceMs, budget }: Call,
   query: Query,
 ): Promise<Described> {
@@ -90,24 +89,17 @@ async function describe(
     return refused(query, 'INVALID_REQUEST', `klamm.schedule.target is not set on ${topic}`)
   }
   const isInbox = inbox !== undefined
-  const showsNotes = isInbox && list === 'waiting' && knowsNoStores(connection?.software)
   const described = replica.read(context => ({
-    ...describeIndex({ ...context, isInbox }, query, showsNotes ? 'dedup' : list, budget),
+    ...describeIndex({ ...context, isInbox }, query, list, budget),
     isIdle: listener === 'peer' && replica.inbox()?.reportIdle() === true,
   }))
-  if (described === undefined) return refused(query, 'LEADER_NOT_AVAILABLE', indexIsBehindMessage)
-  if (!showsNotes) return described
-  const queue = partition.config.scheduleTarget ?? ''
-  const page = await withMovedJobs(jobStores.forwarders.services, queue, described, budget)
-  if (page !== undefined) return { ...described, ...page }
-  return refused(query, 'LEADER_NOT_AVAILABLE', `the job store ${queue} is unavailable; retry`)
+  return described ?? refused(query, 'LEADER_NOT_AVAILABLE', indexIsBehindMessage)
 }
 
-/** The list `dedup` stands for the notes of the jobs that have moved into a store. */
 function describeIndex(
   { partition, index, targets, isInbox }: Omit<ProduceContext, 'wallMs'>,
   query: Query,
-  list: ListName | 'dedup',
+  list: ListName,
   budget: Budget,
 ): Described {
   const { ids, maxEntries, from } = query
@@ -118,9 +110,7 @@ function describeIndex(
   const count = ids.length > 0 ? ids.length : Math.min(Math.max(maxEntries, 0), budget.entries)
   budget.entries -= count
   const isShown = (entry: ListedEntry): boolean =>
-    isInbox
-      ? entry.kind === 'cron' || (entry.kind === 'note' && list === 'dedup')
-      : isWaiting(entry)
+    isInbox ? entry.kind === 'cron' : isWaiting(entry)
   let found: ListedEntry[] = []
   if (ids.length > 0) {
     found = [...new Set(ids.map(idOf))].map(id => ({ id, ...index.get(id) })).filter(isShown)

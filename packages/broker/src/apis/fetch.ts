@@ -19,9 +19,7 @@ import type {
 import { FetchReader, isolationOf } from '../fetch/fetch-reader.ts'
 import type { FetchedData, FetchReaderOptions, FollowerId } from '../fetch/fetch-types.ts'
 import { watchIfIdle } from '../fetch/idle-partitions.ts'
-import { isOldJobListing } from '../jobs/old-clients/old-listing.ts'
 import { diskFullFetchBytes, freeRequestBytesPerConnection } from '../limits.ts'
-import { mayBeKlamm } from '../request/client-release.ts'
 import { type Handler, handler, type RequestContext } from '../request/handler.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
 import type { BrokerServices } from './services.ts'
@@ -106,10 +104,7 @@ function readerOptions(
     confirmNotFenced: needs.confirmNotFenced,
     refusal: (topicName, partitionIndex) => {
       if (!context.access.may('read', 'topic', topicName)) return 'TOPIC_AUTHORIZATION_FAILED'
-      const isListing =
-        mayBeKlamm(context) &&
-        isOldJobListing(needs.metadata.image, topicName, context.apiVersion, request)
-      return isListing ? 'UNSUPPORTED_VERSION' : context.injectedError?.(topicName, partitionIndex)
+      return context.injectedError?.(topicName, partitionIndex)
     },
     fetch: session,
     limits: {

@@ -24,7 +24,6 @@ import {
   problemWithTopicName,
   type TopicImage,
 } from '../metadata/index.ts'
-import { mayBeKlammBefore } from '../request/client-release.ts'
 import type { RequestContext } from '../request/handler.ts'
 import { handler } from '../request/handler.ts'
 import type { Access } from '../security/authorization/access.ts'
@@ -33,7 +32,6 @@ import {
   authorizedOperations,
   operationsNotRequested,
 } from './authorized-operations.ts'
-import { controlTopicFor } from './control-topic.ts'
 import type { BrokerServices } from './services.ts'
 import { brokerView, controllerFor, partitionView } from './topic-view.ts'
 
@@ -151,17 +149,6 @@ function topicResponse(
   if (topic !== undefined) return found(image, topic, asking)
   if (problemWithTopicName(name) !== undefined) {
     return missing(name, zeroUuid, 'INVALID_TOPIC_EXCEPTION')
-  }
-  const control = mayBeKlammBefore(asking, 4)
-    ? controlTopicFor(image, asking.request, name)
-    : undefined
-  if (control !== undefined) {
-    // Let the client go on without the topic, or learn the reason by trying to create it.
-    if (needs.topicsOnDemand.wasRefused(name))
-      return missing(name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')
-    needs.topicsOnDemand.ensure(name, control)
-    // With "unknown" the client would try to create the topic. With this error it asks again.
-    return missing(name, zeroUuid, 'LEADER_NOT_AVAILABLE')
   }
   // The topic is created in the background, and the client retries.
   if (shouldAutoCreate(needs, asking.request, name)) {

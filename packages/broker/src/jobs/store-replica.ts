@@ -8,10 +8,11 @@ import type { Partition } from '../partition/partition.ts'
 import { bullmqQueueOf } from './bullmq/core/bullmq-queue.ts'
 import { isBullmq } from './bullmq/core/fields.ts'
 import { BullmqWaits } from './bullmq/waits.ts'
-import { oldClients } from './old-clients/core/old-clients.ts'
-import { sendEvents } from './old-clients/event-sender.ts'
-import type { ForwardingServices } from './old-clients/forwarders.ts'
-import { ForwardingProgress } from './old-clients/forwarding-progress.ts'
+import { sendEvents } from './events/event-sender.ts'
+import { otherTopics } from './forwarding/core/other-topics.ts'
+import type { ForwardingServices } from './forwarding/forwarders.ts'
+import { ForwardingProgress } from './forwarding/forwarding-progress.ts'
+import { TakeOver } from './migration/take-over.ts'
 import { klammQueue } from './rules/klamm-queue.ts'
 import { ArrivalWaits } from './serving/arrival-waits.ts'
 import { ClaimRequests } from './serving/claim-requests.ts'
@@ -29,7 +30,7 @@ import { Rows } from './table/core/rows.ts'
 import type { TableReplica } from './table/table-replica.ts'
 
 export interface ReplicaOptions
-  extends Omit<LeaderOptions, 'rules' | 'kindOf' | 'oldClients'>,
+  extends Omit<LeaderOptions, 'rules' | 'kindOf' | 'otherTopics'>,
     SenderServices,
     ForwardingServices {
   readonly rules: () => StoreRules
@@ -111,7 +112,7 @@ export class StoreReplica {
       const leftMs = Math.ceil(endMs - clock.monotonicMs())
       if (leftMs <= 0) {
         const message =
-          'the job store is still reading its log, is being upgraded, or waits for the disk; retry'
+          'the job store is still reading its log, is being migrated, or waits for the disk; retry'
         throw new KafkaError('REQUEST_TIMED_OUT', message)
       }
       if (this.leading === undefined) wake()
@@ -206,7 +207,7 @@ export class StoreReplica {
     const { partition } = this
     if (partition.leader === undefined || this.rebuildIfRepaired()) return
     const kindOf = (meta: Meta) => bullmqQueueOf(meta, partition.config.isBullmqQueue) ?? klammQueue
-    const options = { ...this.#options, rules: this.#options.rules(), kindOf, oldClients }
+    const options = { ...this.#options, rules: this.#options.rules(), kindOf, otherTopics }
     const leader = new StoreLeader(options, partition.leader)
     const claims = new ClaimRequests(leader, options.sharedCommits)
     const watches = new WatchRequests(leader)
@@ -218,6 +219,8 @@ export class StoreReplica {
     // It comes before the claims, which then get the jobs whose keys it has freed.
     if (sourceTopicOf(partition.topicName)) leader.parts.push(new TopicFeed(leader, this.#options))
     leader.parts.push(arrivals, claims, watches, shares, forwarding, sender)
+    if (leader.store.meta.upgrade !== undefined)
+      leader.parts.push(new TakeOver(leader, forwarding, this.#options))
     const bullmq = isBullmq(leader.store) ? new BullmqWaits(leader) : undefined
     if (bullmq !== undefined) leader.parts.push(bullmq)
     leader.parts.push(new CrashHoldLog(leader.store, options.log))

@@ -129,7 +129,7 @@ export class Connection {
   /** The client id of the first request. */
   clientId: string | undefined
   /** What the client has stated in ApiVersions (KIP-511). */
-  software: { readonly name: string; readonly version: string } | undefined
+  software: { readonly name: string } | undefined
   readonly #identity: Identity
   readonly #stream: ByteStream
   readonly #options: ConnectionOptions

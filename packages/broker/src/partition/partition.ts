@@ -77,7 +77,7 @@ export class Partition {
   pin: LogPin | undefined
   /** Set while this broker leads a partition of a tiered topic. */
   remote: RemoteLog | undefined
-  /** Set while this broker leads the topic in which a queue writes events for older clients. */
+  /** Set while this broker leads a queue's `Q.job-events`, whose events are written on demand. */
   consumerWatch: ConsumerWatch | undefined
   readonly idleFetches: IdleFetches
   readonly #options: PartitionOptions

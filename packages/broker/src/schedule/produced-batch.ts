@@ -217,7 +217,7 @@ class BatchCheck {
     const use = useOf(id, index.get(id).offset)
     if (use === 'unknown') this.isUndecided = true
     // As with `add`, a window is checked only against other windows. That is not so for the records
-    // that have their id in a header, such as those of clients before 0.3.0.
+    // that have their id in a header, such as those of a migrated queue.
     const isLikeAdd = dedupMs > 0 && (cron ?? headerText(headers, jobHeaders.id)) === undefined
     return use === 'free' || (use === 'waiting' && isLikeAdd)
   }

@@ -3,14 +3,14 @@
 import { deadLetterTopicOf, queueTopicConfigs } from '@klamm/protocol'
 import { isTrue } from '../../config/topic-config.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
-import { oldTopics } from '../old-clients/old-records.ts'
+import { forwardedTopics } from '../forwarding/forwarded-records.ts'
 
 export function isStore({ configs }: MetadataImage, topic: string): boolean {
   return isTrue(configs.of('topic', topic).get(queueTopicConfigs.store))
 }
 
 export function topicsNamedAfter(queue: string): string[] {
-  return [queue, deadLetterTopicOf(queue), ...oldTopics.map(suffix => `${queue}.${suffix}`)]
+  return [queue, deadLetterTopicOf(queue), ...forwardedTopics.map(suffix => `${queue}.${suffix}`)]
 }
 
 /** Includes a dead letter topic with another name. Not all of them need exist. */

@@ -6,7 +6,7 @@ import { DescribeJobs, KafkaError } from '@klamm/protocol'
 import { type JobQueries, jobLimits } from '@klamm/protocol/jobs'
 import { maxInboxWaitMs } from '../../metadata/image/inboxes.ts'
 import { noLeader } from '../../metadata/index.ts'
-import type { FeedServices } from '../old-clients/forwarders.ts'
+import type { FeedServices } from '../forwarding/forwarders.ts'
 
 type Holders = JobQueries['holders'][1]
 

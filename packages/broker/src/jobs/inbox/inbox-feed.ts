@@ -18,9 +18,9 @@ import type { KeyUse } from '../../schedule/core/batch-admission.ts'
 import type { Place, StoreFeed } from '../../schedule/inbox.ts'
 import type { InboxRecord } from '../../schedule/inbox-records.ts'
 import { type KeyedRecord, keepEarlierHeader, movedJobOf } from '../../schedule/schedule-records.ts'
-import type { Forwarded } from '../old-clients/core/forwarded.ts'
-import { type FeedServices, feed, sourceOf } from '../old-clients/forwarders.ts'
-import { otherKeys } from '../old-clients/old-records.ts'
+import type { Forwarded } from '../forwarding/core/forwarded.ts'
+import { otherKeys } from '../forwarding/forwarded-records.ts'
+import { type FeedServices, feed, sourceOf } from '../forwarding/forwarders.ts'
 import type { ScheduledItem } from '../rules/scheduled.ts'
 import { producedJobOf } from '../serving/produced-jobs.ts'
 import type { ProducedJob } from '../state/adapters.ts'
@@ -139,17 +139,17 @@ export class InboxFeed implements StoreFeed {
     const runAt = adoption?.runAt ?? job.runAt ?? headerInteger(record.headers, jobHeaders.at)
     const windowMs = headerInteger(record.headers, jobHeaders.dedup) || undefined
     const hasWindow = windowMs !== undefined
-    // A retry or a redrive of an old client has another key, and replaces no job with its id.
+    // A retry or a redrive from before a migration has another key, and replaces no job with its id.
     const dedup = job.dedup ?? (hasWindow || job.id !== key ? undefined : 0)
-    // Clients before 0.3.0 could not be told that the store has dropped their job.
-    const isFromOldClient =
-      produced.isFromOldClient && headerBytes(record.headers, jobHeaders.id) !== undefined
+    // Such a producer was told that its job is stored, and would await a dropped one in vain.
+    const mayBeAwaited =
+      produced.mayBeAwaited && headerBytes(record.headers, jobHeaders.id) !== undefined
     return {
       ...common,
       earlier: (job.dedup ?? produced.error) === undefined ? (kept ?? 'replaced') : undefined,
-      produced: { ...produced, job: { ...job, runAt, dedup }, isFromOldClient, isScheduled: true },
+      produced: { ...produced, job: { ...job, runAt, dedup }, mayBeAwaited, isScheduled: true },
       note: noteOffset === undefined ? undefined : [this.#partition.partitionIndex, noteOffset],
-      isDeduplicated: hasWindow && job.id === key && !isFromOldClient,
+      isDeduplicated: hasWindow && job.id === key && !mayBeAwaited,
       windowMs: mayBeJobId(record.key) ? windowMs : undefined,
       ageMs: Math.floor(this.#services.clock.wallMs()) - record.timestamp,
       token: adoption?.token,

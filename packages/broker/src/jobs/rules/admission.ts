@@ -51,7 +51,7 @@ export function admit(store: Store, arrival: Arrival): Job | undefined {
   else if (job.state === 'waiting' && given.debounce === undefined) addRecord(store, job, given)
   listJob(store, job)
   if (record?.error !== undefined) killJob(store, job, 'rejected', { error: record.error })
-  else if (record !== undefined && store.oldClients.isCancelled(store, job)) cancelJob(store, job)
+  else if (record !== undefined && store.otherTopics.isCancelled(store, job)) cancelJob(store, job)
   // A job that replaces others may be one for which changes were kept.
   else if (isLate || dedup === 0) applyKept(store, job, given)
   if (links !== undefined) applyEarlyEndings(store, job)

@@ -11,7 +11,7 @@ import { copyKeptOf } from './kept-copies.ts'
 export const ownLog = ''
 
 export function addProduced(store: Store, source: string, given: ProducedJob): void {
-  const produced = store.oldClients.arriving(store, source, given)
+  const produced = store.otherTopics.arriving(store, source, given)
   if (produced === undefined || passOnDuringUpgrade(store, produced)) return
   const { job: unscheduled, ...record } = produced
   const job = record.delayMs ? { ...unscheduled, runAt: store.nowMs + record.delayMs } : unscheduled

@@ -144,7 +144,6 @@ export function cancelJob(store: Store, job: Job): void {
     return
   }
   if (job.state === 'active') {
-    store.oldClients.cancelling(store, job)
     store.workers.revoke([job.number, job.start], 'cancelled')
   } else if (job.hasRecord) {
     listAsSkipped(store, job)
@@ -172,7 +171,7 @@ export function endAsCancelled(store: Store, job: Job, tellsWatchers: boolean): 
 export function deleteJob(store: Store, job: Job, isReplaced = false): void {
   const { rows } = store
   const { state, extras } = job
-  if (isReplaced) store.oldClients.delayEnded(store, job, 'replaced')
+  if (isReplaced) store.otherTopics.delayEnded(store, job, 'replaced')
   if (!isFinal(state)) report(store, job, { state: 'cancelled', deleted: 'now' }, !isReplaced)
   else if (state !== 'completed' && (extras?.flow ?? extras?.waiters) !== undefined) {
     // Its dependents may be waiting for its retry.
@@ -213,7 +212,7 @@ function report(store: Store, job: Job, ending: Ending, tellsWatchers = true): v
     const { state, result, error, thrown } = ending
     store.watchers.emit({ id, attemptsMade, state, result, error, thrown, ...succession }, true)
   }
-  if (tellsWatchers) store.oldClients.ended(store, job, ending)
+  if (tellsWatchers) store.otherTopics.ended(store, job, ending)
   if (extras?.waiters !== undefined) postToWaiters(store, job, ending)
   if (extras?.flow === undefined && extras?.parent === undefined) return
   postEnding(store, id, { ...extras, dependents: dependentsOf(store, job) }, ending)

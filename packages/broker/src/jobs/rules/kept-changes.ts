@@ -33,7 +33,7 @@ export function cancelById(store: Store, { id, at }: JobOperations['cancel'][0])
   const state = (jobs[0] ?? findJob(store, id))?.state ?? null
   endReservation(store, id)
   for (const job of jobs) cancelJob(store, job)
-  if (jobs.length === 0) store.oldClients.cancellationMissed(store, id)
+  if (jobs.length === 0) store.otherTopics.cancellationMissed(store, id)
   if (at !== undefined) {
     const latest = Math.max(at, readFact(store, 'keptCancel', id) ?? 0)
     writeFact(store, 'keptCancel', id, latest, store.nowMs + keptMs)

@@ -44,7 +44,6 @@ import { receive } from './inbox.ts'
 import { cancelById, signalById } from './kept-changes.ts'
 import { keepRemoval } from './kept-removals.ts'
 import { settlePassedOver } from './late-events.ts'
-import { endMigration, importDead, importEnded } from './migration-imports.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { retryJob, wrongState } from './redriving.ts'
@@ -200,7 +199,7 @@ const appliers: {
     const job = claimedJob(store, claim)
     if (job === undefined) return false
     setProgress(store, job, value)
-    store.oldClients.progressed(store, job, value)
+    store.otherTopics.progressed(store, job, value)
     return true
   },
   keepValidation(store, given) {
@@ -236,10 +235,10 @@ const appliers: {
     return job !== undefined && endUndo(store, job, name)
   },
   wake: wakeJob,
-  importDead,
-  importEnded,
-  endMigration,
-  feed: (store, given) => store.oldClients.applyForwarded(store, given),
+  importDead: (store, given) => store.otherTopics.migration.importDead(store, given),
+  importEnded: (store, given) => store.otherTopics.migration.importEnded(store, given),
+  endMigration: store => store.otherTopics.migration.endMigration(store),
+  feed: (store, given) => store.otherTopics.applyForwarded(store, given),
   // A queue of that kind has taken the operation.
   bullmq({ address }) {
     const message = `the queue with the topic ${address.topic} was not created for BullMQ`

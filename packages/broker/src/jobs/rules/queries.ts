@@ -42,7 +42,6 @@ import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { describeMessages } from './erasing.ts'
 import { isKeptIn } from './kept-copies.ts'
-import { isMigrated } from './migration-imports.ts'
 import { claimedJob } from './outcomes.ts'
 import { readOutputs } from './output.ts'
 import { listRelated } from './related-jobs.ts'
@@ -98,7 +97,7 @@ const answerers: {
   delivered: (store, { sequence }) => isDelivered(store, sequence),
   keptIn: (store, { partitions }) => isKeptIn(store, partitions),
   retriesReported: areRetriesReported,
-  migrated: isMigrated,
+  migrated: store => store.otherTopics.migration.isMigrated(store),
   count: countJobs,
   dependencies(store, query) {
     const job = findDependent(store, query.id)

@@ -52,7 +52,7 @@ export function upkeep(store: Store): boolean {
   if (meta.sweeps.groups !== undefined) sweepGroups(store, meta.sweeps.groups)
   if (meta.sweeps.clock !== undefined) sweepClock(store, meta.sweeps.clock)
   const isSweeping =
-    store.oldClients.upkeep(store) || (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
+    store.otherTopics.upkeep(store) || (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
   return copyKept(store) || hasMessages || isSweeping || nowMs >= store.nextDueMs
 }
 

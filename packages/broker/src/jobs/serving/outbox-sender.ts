@@ -47,7 +47,7 @@ export interface SenderServices {
   readonly release: (owned: AsyncDisposable) => void
 }
 
-/** Sends to a target of `OldClients`. Resolves with the number of messages that are done. */
+/** Sends to a target of `OtherTopics`. Resolves with the number of messages that are done. */
 type SendEvents = (
   services: SenderServices,
   store: Store,

@@ -103,7 +103,7 @@ export function producedJobOf(
     delayMs,
     error,
     warning,
-    isFromOldClient: isIdValid && !hasOptions,
+    mayBeAwaited: isIdValid && !hasOptions,
   }
 }
 

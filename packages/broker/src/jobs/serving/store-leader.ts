@@ -45,7 +45,7 @@ export interface LeaderOptions {
   readonly rules: StoreRules
   /** Returns the kind of the queue. It may add its fields to the meta row of a new store. */
   readonly kindOf: (meta: Meta) => Store['kind']
-  readonly oldClients: Store['oldClients']
+  readonly otherTopics: Store['otherTopics']
   readonly instances: Store['instances']
   readonly demoted: Store['demoted']
   /** Whether the controller has confirmed this broker within the last `maxAgeMs`. */
@@ -96,7 +96,7 @@ export class StoreLeader {
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
 
   constructor(options: LeaderOptions, leader: PartitionLeader) {
-    const { partition, table, clock, random, rules, oldClients, instances, demoted } = options
+    const { partition, table, clock, random, rules, otherTopics, instances, demoted } = options
     assert(table.isCurrent, 'a leader must start with a table that reflects its whole log')
     this.partition = partition
     this.clock = clock
@@ -117,7 +117,7 @@ export class StoreLeader {
       upgrade,
     }
     const address = { topic: partition.topicName, partition: partition.partitionIndex }
-    const tools = { ticksOf: schedulerTicks, textOf, kind: options.kindOf(meta), oldClients }
+    const tools = { ticksOf: schedulerTicks, textOf, kind: options.kindOf(meta), otherTopics }
     const cluster = { instances, demoted }
     this.store = newStore({
       rows,

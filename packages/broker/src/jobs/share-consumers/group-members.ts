@@ -6,7 +6,7 @@ import { Deadline, NetworkError, TaskScope, TimeoutError } from '@klamm/base/env
 import { errorCodes, KafkaError, ShareGroupDescribe } from '@klamm/protocol'
 import { offsetsTopic } from '../../metadata/controller/topic-names.ts'
 import { noLeader } from '../../metadata/index.ts'
-import type { ForwardingServices } from '../old-clients/forwarders.ts'
+import type { ForwardingServices } from '../forwarding/forwarders.ts'
 
 /** The least time between two requests to the coordinator. */
 export const memberCheckMs = 2_000

@@ -4,7 +4,7 @@ import { KafkaError } from '@klamm/protocol'
 import type { Partition } from '../../partition/partition.ts'
 import { noOutcomes } from '../../share/core/recent-outcomes.ts'
 import type { StoreShares } from '../../share/store-shares.ts'
-import type { Forwarders } from '../old-clients/forwarders.ts'
+import type { Forwarders } from '../forwarding/forwarders.ts'
 import type { StoreLeader } from '../serving/store-leader.ts'
 import type { ShareBridge } from './share-bridge.ts'
 

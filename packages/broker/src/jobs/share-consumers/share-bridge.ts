@@ -18,7 +18,7 @@ import type {
   ShareDescription,
   StoreShare,
 } from '../../share/store-shares.ts'
-import type { ForwardingProgress } from '../old-clients/forwarding-progress.ts'
+import type { ForwardingProgress } from '../forwarding/forwarding-progress.ts'
 import { claimJobs, hasClaimable } from '../rules/claiming.ts'
 import { applyOutcome, claimedJob, loseAttempt, reconcile } from '../rules/outcomes.ts'
 import { summaryOf } from '../rules/queries.ts'
@@ -207,7 +207,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
       return leader.committed().then(() => 'NONE', failed)
     }
     if (waitMs === 0) return apply(true)
-    // A queue's worker accepts a job after it has written the result, or has read a cancellation.
+    // A worker accepts a job after it has written the result. Until it notices a migration, it also
+    // accepts one whose cancellation it has read.
     const topics = ['job-events', 'job-control'] as const
     const caughtUp = mayHideFailure
       ? this.#forwarding.caughtUpAfterOutage(topics, waitMs, outageWaitMs)
@@ -236,26 +237,22 @@ export class ShareBridge implements LeaderPart, StoreShare {
     })
   }
 
-  /**
-   * No offset of the log stands for an unfinished job. The `getWaiting` of an older client reads
-   * the unfinished offsets: it gets none if no job is due, and else one, whose fetch fails.
-   */
+  /** No offset of the log stands for an unfinished job. */
   describe(store: Store): ShareDescription {
     const { counts, oldestWaitingAt = -1, lastError } = summaryOf(store)
-    const { highWatermark: endOffset, lastStableOffset } = this.#leader.partition
-    const hasDueJobs = counts.waiting + counts.active > 0
+    const { highWatermark: endOffset } = this.#leader.partition
     const failure = lastError && { lastFailureMs: lastError.at, lastError: lastError.error }
     return {
       ...this.#outcomes,
       ...failure,
-      startOffset: hasDueJobs ? Math.max(0, lastStableOffset - 1) : endOffset,
+      startOffset: endOffset,
       endOffset,
       waiting: counts.waiting,
       active: counts.active,
       backingOff: counts.delayed + counts.blocked + counts.suspended,
       deadLettering: 0,
       oldestWaitingTimestamp: oldestWaitingAt,
-      finished: hasDueJobs ? [] : [{ first: endOffset, end: Number.MAX_SAFE_INTEGER }],
+      finished: [{ first: endOffset, end: Number.MAX_SAFE_INTEGER }],
     }
   }
 

@@ -74,20 +74,18 @@ export interface ProducedJob {
   readonly isScheduled?: boolean | undefined
   /** It had been due before its queue became a store, and `runAt` ends its back-off. */
   readonly isRetry?: boolean | undefined
-  /** Whether a queue client before 0.3.0 may have sent it. */
-  readonly isFromOldClient: boolean
+  /** Whether it has an id and no options, as from a program that may await it in `Q.job-events`. */
+  readonly mayBeAwaited: boolean
   /** The count from which its producer has computed the partition, if it has said so. */
   readonly partitions?: number | undefined
 }
 
-/** What clients before 0.3.0 need of a store (`old-clients/core/old-clients.ts`). */
-export interface OldClients<Store> {
-  /** Returns the job to add for a record; undefined if it was finished before the upgrade. */
+/** How the queue's other topics affect a store, and the reverse (`forwarding/core/other-topics.ts`). */
+export interface OtherTopics<Store> {
+  /** Returns the job to add for a record; undefined if it was finished before the migration. */
   arriving(store: Store, source: string, produced: ProducedJob): ProducedJob | undefined
   /** Whether the cancellation of a produced job has overtaken it. */
   isCancelled(store: Store, job: Job): boolean
-  /** A running job is about to be cancelled. */
-  cancelling(store: Store, job: Job): void
   /** A cancellation has found no unfinished job. */
   cancellationMissed(store: Store, id: string): void
   /** A job is due for the first time, or is being replaced. */
@@ -98,4 +96,10 @@ export interface OldClients<Store> {
   upkeep(store: Store): boolean
   /** The operation `feed`. */
   applyForwarded(store: Store, given: JobOperations['feed'][0]): JobOperations['feed'][1]
+  readonly migration: {
+    importDead(store: Store, given: JobOperations['importDead'][0]): boolean
+    importEnded(store: Store, given: JobOperations['importEnded'][0]): boolean
+    endMigration(store: Store): true
+    isMigrated(store: Store): boolean
+  }
 }

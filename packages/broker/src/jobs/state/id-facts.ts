@@ -1,5 +1,5 @@
-// Facts about job ids that a store keeps for a while. Some are for clients before 0.3.0, whose
-// requests reach it through several topics, and so in no fixed order.
+// Facts about job ids that a store keeps for a while. Some are for the changes that
+// reach it through several topics, and so in no fixed order.
 
 import { assert } from '@klamm/base'
 import type { PendingTick } from '../../cron/core/cron-ticks.ts'
@@ -19,7 +19,7 @@ interface Facts {
   earlier: number
   /** The schedule topic drops jobs with the id. */
   window: true
-  /** The key under which a retry from before the upgrade waits in the schedule topic. */
+  /** The key under which a retry from before the migration waits in the schedule topic. */
   retry: string
   /**
    * Under a key of the schedule topic: the delayed job that came with it, and its note there. The

@@ -180,16 +180,16 @@ export const kinds = {
   /** Priority. The number of jobs that wait with it. */
   priority: 'P',
 
-  // Owner: old-clients/core/forwarded.ts
+  // Owner: forwarding/core/forwarded.ts
   /** A partition of another topic of the queue. The next offset, and the sender's leader epoch. */
   forwardedPosition: 'vf',
 
-  // Owner: rules/migration-imports.ts
+  // Owner: migration/core/imports.ts
   /** A dead letter topic. The next offset to import. Without a topic: the migration has ended. */
   importedPosition: 'vd',
 
-  // Owner: old-clients/core/arrivals.ts
-  /** Source, last offset. A range of the share group's last state, during an upgrade. */
+  // Owner: migration/core/share-state.ts
+  /** Source, last offset. A range of the share group's last state, during a migration. */
   shared: 'q',
 } as const
 

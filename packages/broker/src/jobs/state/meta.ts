@@ -133,12 +133,12 @@ export interface Meta {
   /** While all rows are being logged again: the offset at which that began, and the next key. */
   relog?: { readonly from: number; key: string } | undefined
 
-  // Owner: old-clients/forwarding-progress.ts
-  /** The step of an upgrade from a share group that is under way. */
+  // Owner: migration/take-over.ts
+  /** The step of a migration from a share group that is under way. */
   upgrade?: 'state' | 'jobs' | undefined
 
-  // Owner: old-clients/core/events.ts
-  /** Until when events are written for older clients, and the earlier ones that are still to be. */
+  // Owner: events/core/events.ts
+  /** Until when events are written to `Q.job-events`, and the earlier ones that are still to be. */
   events?: { readonly untilMs: number; missed?: MissedEvents | undefined } | undefined
 }
 

@@ -99,7 +99,7 @@ export interface DeadLetter {
 
 /**
  * A target without a name stands for another topic of the queue, which is looked up when the
- * message is sent. Partition 0 is the dead letter topic; `old-clients/` uses 1 and 2.
+ * message is sent. Partition 0 is the dead letter topic; `events/` uses 1, and 2 is retired.
  */
 export const deadLetters: Target = { topic: '', partition: 0 }
 

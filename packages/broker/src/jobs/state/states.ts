@@ -355,7 +355,7 @@ function enterQueue(store: Store, job: Job): void {
   if (job.hasRecord) return
   store.rows.charge(job.length)
   addRecord(store, job, rawPayloadOf(store, job))
-  store.oldClients.delayEnded(store, job, 'due')
+  store.otherTopics.delayEnded(store, job, 'due')
 }
 
 function backdate(job: Job, at: number): void {

@@ -15,7 +15,7 @@ import type { Features } from '@klamm/protocol/levels'
 import type { BackoffConfig } from '../../config/share-group-config.ts'
 import type { Failure } from '../../retry/core/failure.ts'
 import type { Rows } from '../table/core/rows.ts'
-import type { OldClients, QueueKind } from './adapters.ts'
+import type { OtherTopics, QueueKind } from './adapters.ts'
 import type { Instances } from './instances.ts'
 import type { Meta } from './meta.ts'
 import type { UnloggedPayload } from './payloads.ts'
@@ -121,7 +121,7 @@ export interface StoreOptions {
   readonly address: Omit<JobAddress, 'id'>
   readonly random: Random
   readonly kind: QueueKind<Store>
-  readonly oldClients: OldClients<Store>
+  readonly otherTopics: OtherTopics<Store>
   /** Returns a scheduler's first tick after a time, or why its pattern is invalid. */
   readonly ticksOf: (
     scheduler: SchedulerDefinition,

@@ -6,7 +6,7 @@ import { NetworkError, Notifier, TaskScope, TimeoutError, untilAborted } from '@
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import { noLeader } from '../../metadata/index.ts'
-import type { FeedServices } from '../old-clients/forwarders.ts'
+import type { FeedServices } from '../forwarding/forwarders.ts'
 import { addLateEvents, type LateRead, nextLateRead } from '../rules/late-events.ts'
 import { clipPeriods, expirePeriods, expiringPeriods } from '../rules/passing-over.ts'
 import { addEvents, type TopicEntry, unreadableMs, wantsEntry } from '../rules/subscribing.ts'

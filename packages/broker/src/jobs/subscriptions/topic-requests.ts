@@ -18,7 +18,7 @@ import {
 import { subscriptionOffsetMetadata } from '@klamm/protocol/subscriptions'
 import { offsetsTopic } from '../../metadata/controller/topic-names.ts'
 import { noLeader } from '../../metadata/index.ts'
-import type { FeedServices } from '../old-clients/forwarders.ts'
+import type { FeedServices } from '../forwarding/forwarders.ts'
 import type { SourceTopic } from '../state/store.ts'
 
 export type Fetched = FetchResponse['responses'][number]['partitions'][number]

@@ -5,7 +5,7 @@ import { Buffer } from 'node:buffer'
 import { readFileSync } from 'node:fs'
 import { assert, present, seededRandom } from '@klamm/base'
 import type { JobData } from '@klamm/protocol/jobs'
-import { oldClients } from '../old-clients/core/old-clients.ts'
+import { otherTopics } from '../forwarding/core/other-topics.ts'
 import { raiseFirstJobs } from '../rules/effects.ts'
 import { klammQueue } from '../rules/klamm-queue.ts'
 import { dropWorker, loadClaims } from '../rules/outcomes.ts'
@@ -122,7 +122,7 @@ export class ScriptStore {
       address: this.address,
       random: seededRandom('script'),
       kind: klammQueue,
-      oldClients,
+      otherTopics,
       ticksOf: schedulerTicks,
       instances: () => host.instances,
       demoted: () => host.instances?.demoted ?? [],

@@ -255,7 +255,7 @@ export async function listSubscriptions(
   return all
 }
 
-export function contextOf(core: ClientCore, topic: string, subscription: string): QueueContext {
+function contextOf(core: ClientCore, topic: string, subscription: string): QueueContext {
   const name = subscriptionQueueOf(topic, subscription)
   checkQueueName(name)
   const topics = topicsOf(escapedTopicOf(name))

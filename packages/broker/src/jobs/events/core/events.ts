@@ -1,6 +1,6 @@
-// Tells clients before 0.3.0 what happens in the store. They wait for results in `Q.job-events`,
-// and their workers read cancellations from `Q.job-control`. Nothing is written to those topics
-// while there is no sign of such a client. Programs in other languages read the same events.
+// Writes the progress and the ends of jobs to `Q.job-events`, for programs in other languages.
+// Nothing is written while there is no sign of such a program: a consumer of that topic, or a
+// produced job that has an id.
 
 import { addedHeader, type JobHeader } from '@klamm/protocol/jobs'
 import { eventOf } from '../../rules/endings.ts'
@@ -12,17 +12,16 @@ import { keyAndHeadersOf } from '../../state/payloads.ts'
 import { hasRoom, type Store } from '../../state/store.ts'
 import { after, digits, numberAt } from '../../table/core/key-parts.ts'
 
-/** How far back they look for events, and so how long a sign of them counts. */
+export const eventTypeHeader = 'klamm.event'
+
+/** How long the topic keeps events, and so how long a sign of a reader counts. */
 export const eventsMs = 3_600_000
 
-/** The queue's topics for events and for cancellations, as targets of the outbox. */
-export const eventTargets = {
-  events: { topic: '', partition: 1 },
-  control: { topic: '', partition: 2 },
-} as const
+/** `Q.job-events` as a target of the outbox. */
+export const eventsTarget = { topic: '', partition: 1 } as const
 
-/** The message for one of `eventTargets`. It is stored as JSON. */
-export interface OldEvent {
+/** The message for `eventsTarget`. It is stored as JSON. */
+export interface TopicEvent {
   readonly type: 'completed' | 'cancelled' | 'dead' | 'progress'
   readonly id: string
   /** See `addedHeader`. */
@@ -32,7 +31,7 @@ export interface OldEvent {
 }
 
 /** Starts or continues to write events. Those that were left out in the last hour follow. */
-export function expectOldClients(store: Store): void {
+export function expectReaders(store: Store): void {
   const { meta, nowMs } = store
   const { untilMs = 0, missed } = meta.events ?? {}
   // Extending the time costs a commit, so not every sign does.
@@ -46,14 +45,14 @@ export function expectOldClients(store: Store): void {
 export function writeEvent(
   store: Store,
   job: Job,
-  event: Pick<OldEvent, 'type' | 'value' | 'error'>,
+  event: Pick<TopicEvent, 'type' | 'value' | 'error'>,
 ): void {
   if (store.nowMs >= (store.meta.events?.untilMs ?? 0)) return
   const addedAt = addedAtOf(store, keyAndHeadersOf(store, job).headers) ?? job.addedAt
-  post<OldEvent>(store, eventTargets.events, { ...event, id: job.id, addedAt })
+  post<TopicEvent>(store, eventsTarget, { ...event, id: job.id, addedAt })
 }
 
-/** Those clients keep jobs with the same id apart by this time. */
+/** Readers keep jobs with the same id apart by this time. */
 export function addedAtOf(
   { textOf }: Store,
   headers: readonly JobHeader[] | undefined,
@@ -64,7 +63,7 @@ export function addedAtOf(
 }
 
 /**
- * Writes the events of the jobs that finished before an older client showed up. Returns true if
+ * Writes the events of the jobs that finished before a reader showed up. Returns true if
  * some are left.
  */
 export function writeMissedEvents(store: Store): boolean {

@@ -1,14 +1,21 @@
-// Produces the events in a store's outbox to the topics that clients before 0.3.0 read.
+// Produces the events in a store's outbox to `Q.job-events`, and ends its notes in `Q.later`.
 
 import { Buffer } from 'node:buffer'
-import { type ErrorName, jobHeaders, scheduleTopicOf, textHeader } from '@klamm/protocol'
+import {
+  type ErrorName,
+  jobHeaders,
+  type NewRecord,
+  scheduleTopicOf,
+  storeEventHeader,
+  textHeader,
+} from '@klamm/protocol'
+import { addedHeader } from '@klamm/protocol/jobs'
 import { keepWindowHeader } from '../../schedule/inbox-records.ts'
 import { type EndedNote, notesTarget } from '../rules/scheduled.ts'
 import type { SenderServices } from '../serving/outbox-sender.ts'
 import type { Outgoing, Target } from '../state/outbox.ts'
 import type { Store } from '../state/store.ts'
-import { eventTargets } from './core/events.ts'
-import { eventRecord } from './old-records.ts'
+import { eventsTarget, eventTypeHeader, type TopicEvent } from './core/events.ts'
 
 /** Resolves with the number of events that are done. A leader change can repeat one. */
 export async function sendEvents(
@@ -21,8 +28,9 @@ export async function sendEvents(
   if (partition === notesTarget.partition) {
     return await deleteNotes(services, scheduleTopicOf(address.topic), messages, signal)
   }
-  const suffix = partition === eventTargets.events.partition ? 'job-events' : 'job-control'
-  const topic = `${address.topic}.${suffix}`
+  // A stored outbox may still hold cancellations for `Q.job-control`, which no worker reads.
+  if (partition !== eventsTarget.partition) return messages.length
+  const topic = `${address.topic}.job-events`
   if (services.image().topics.byName(topic) === undefined) return messages.length
   const produce = (some: readonly Outgoing[]): Promise<ErrorName> => {
     const records = some.map(({ message }) => eventRecord(message, nowMs))
@@ -38,6 +46,15 @@ export async function sendEvents(
     error = await produce([{ ...first, message }])
   }
   return error === 'NONE' || error === 'MESSAGE_TOO_LARGE' ? 1 : error
+}
+
+function eventRecord(message: string, timestamp: number): NewRecord {
+  const { type, id, addedAt, value, error } = JSON.parse(message) as TopicEvent
+  const headers = [textHeader(eventTypeHeader, type), textHeader(addedHeader, addedAt)]
+  headers.push(textHeader(storeEventHeader, ''))
+  if (error !== undefined) headers.push(textHeader(jobHeaders.error, error))
+  const bytes = value === undefined ? null : Buffer.from(value, 'base64')
+  return { key: Buffer.from(id), value: bytes, headers, timestamp }
 }
 
 /** Deletes the first notes that share a partition, unless a producer has used their keys again. */

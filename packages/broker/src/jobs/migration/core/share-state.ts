@@ -1,20 +1,17 @@
-// Prepares the records of clients before 0.3.0, and those that a queue had before it became a
-// store. For these, the share group's last state says which are finished (invariant JOB-9).
+// Applies the share group's last state to the records that a queue had before it became a store. It
+// says which of them are finished, and how many attempts the others have had (invariant JOB-9).
 
 import type { ShareState, StateRange } from '../../../coordinator/share/core/share-state.ts'
 import type { ProducedJob } from '../../state/adapters.ts'
-import { writeFact } from '../../state/id-facts.ts'
-import { findJob } from '../../state/ids.ts'
 import { kinds } from '../../state/keys.ts'
 import type { Store } from '../../state/store.ts'
 import { digits, quoted } from '../../table/core/key-parts.ts'
-import { eventsMs, expectOldClients } from './events.ts'
 
 export function adoptShareState({ rows }: Store, source: string, { ranges }: ShareState): void {
   for (const range of ranges) rows.write(rangePrefix(source) + digits(range.lastOffset), range)
 }
 
-/** Call when all records from before the upgrade have become jobs. */
+/** Call when all records from before the migration have become jobs. */
 export function forgetShareState({ rows }: Store): void {
   rows.deleteAll(kinds.shared)
 }
@@ -31,21 +28,13 @@ function rangeAt({ meta, rows }: Store, source: string, offset: number): StateRa
 }
 
 /** Returns the job to add for a record; undefined if the share group has finished it. */
-export function arriving(
+export function withShareState(
   store: Store,
   source: string,
   produced: ProducedJob,
 ): ProducedJob | undefined {
   const range = rangeAt(store, source, produced.offset)
   if (range?.state === 'acknowledged' || range?.state === 'archived') return undefined
-  if (produced.isFromOldClient) {
-    expectOldClients(store)
-    // The new job takes the id, but an event for the earlier one may still come.
-    const earlier = findJob(store, produced.job.id)
-    if (earlier !== undefined && earlier.state !== 'completed' && earlier.state !== 'cancelled') {
-      writeFact(store, 'earlier', earlier.id, earlier.number, store.nowMs + eventsMs)
-    }
-  }
   if (range === undefined) return produced
   const isDying = range.state === 'archiving' && range.notBeforeMs === 0
   return {

@@ -1,11 +1,10 @@
-// Sends a store what clients before 0.3.0 write to the other topics of its queue: jobs with a
-// priority, deduplication windows, cancellations, results and progress. It runs on the leaders of
-// those topics, and does nothing while they get no records.
+// Sends a store what is written to the other topics of its queue: jobs with a priority, the results
+// and progress of share consumers, and for a migration the deduplication windows and cancellations.
+// It runs on the leaders of those topics, and does nothing while they get no records.
 
 import { Buffer } from 'node:buffer'
 import { Backoff } from '@klamm/base'
 import {
-  type Clock,
   Deadline,
   NetworkError,
   Notifier,
@@ -25,19 +24,16 @@ import {
 } from '../../metadata/index.ts'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
+import type { TakeOverServices } from '../migration/take-over.ts'
 import { MetadataReaders } from '../serving/metadata-readers.ts'
 import type { SenderServices } from '../serving/outbox-sender.ts'
 import type { Forwarded } from './core/forwarded.ts'
-import { type OldTopic, oldTopics, readItems } from './old-records.ts'
+import { type ForwardedTopic, forwardedTopics, readItems } from './forwarded-records.ts'
 
-export interface ForwardingServices
-  extends Pick<SenderServices, 'random' | 'image' | 'send' | 'onFailure' | 'release'> {
-  readonly clock: Clock
-  /** Stops the share partition of the queue's group, and resolves with its last state. */
-  readonly handOver: (partition: Partition, signal: AbortSignal) => Promise<ShareState>
-}
+export type ForwardingServices = TakeOverServices &
+  Pick<SenderServices, 'random' | 'image' | 'send'>
 
-const oldTopicName = new RegExp(`^(.+)\\.(${oldTopics.join('|')})$`)
+const forwardedTopicName = new RegExp(`^(.+)\\.(${forwardedTopics.join('|')})$`)
 const responseTimeoutMs = 30_000
 const retryBackoff = { initialMs: 20, maxMs: 500 }
 /** Each deletion costs a storage transaction. */
@@ -49,7 +45,7 @@ export function sourceOf({ topicId, partition }: PartitionId): string {
   return `${topicId}:${partition}`
 }
 
-function hasJobs(kind: OldTopic): boolean {
+function hasJobs(kind: ForwardedTopic): boolean {
   return kind === 'high' || kind === 'low'
 }
 
@@ -57,7 +53,7 @@ function hasJobs(kind: OldTopic): boolean {
 export function sourcesOf(
   image: MetadataImage,
   store: { readonly topic: string; readonly partition: number },
-  kind: OldTopic,
+  kind: ForwardedTopic,
 ): PartitionId[] {
   const topic = image.topics.byName(`${store.topic}.${kind}`)
   const count = image.topics.byName(store.topic)?.partitions.length
@@ -90,7 +86,7 @@ export class Forwarders implements AsyncDisposable {
 
   /** Call when a replica is opened or removed, and when its role changes. */
   onReplica(partition: Partition, exists = this.#candidates.has(partition)): void {
-    const store = oldTopicName.exec(partition.topicName)?.[1]
+    const store = forwardedTopicName.exec(partition.topicName)?.[1]
     if (store === undefined) return
     this.#readers.set(partition, exists ? [store, partition.topicName] : [])
     if (exists) this.#candidates.add(partition)
@@ -131,8 +127,8 @@ export class Forwarders implements AsyncDisposable {
   #routeOf({ leader, topicName, partitionIndex }: Partition): Route | undefined {
     if (leader === undefined) return undefined
     const image = this.services.image()
-    const [, topic = '', suffix] = oldTopicName.exec(topicName) ?? []
-    const kind = suffix as OldTopic
+    const [, topic = '', suffix] = forwardedTopicName.exec(topicName) ?? []
+    const kind = suffix as ForwardedTopic
     const store = image.topics.byName(topic)
     const configs = image.configs.of('topic', topic)
     if (store === undefined || !isTrue(configs.get(queueTopicConfigs.store))) return undefined
@@ -146,7 +142,7 @@ export class Forwarders implements AsyncDisposable {
 
 interface Route {
   readonly leader: PartitionLeader
-  readonly kind: OldTopic
+  readonly kind: ForwardedTopic
   readonly store: Pick<TopicImage, 'id' | 'name'>
   /** The partitions of the store. */
   readonly targets: readonly number[]

@@ -2,15 +2,15 @@
 // cancellations. A client reads them from the queue's topics (invariant JOB-9).
 
 import type { JobOperations } from '@klamm/protocol/jobs'
-import { findJob, latestUse, nameRestorer } from '../state/ids.ts'
-import { extrasOf, isFinal, type Job, writeDetail } from '../state/job.ts'
-import { detailKey, kinds } from '../state/keys.ts'
-import { writeResult } from '../state/payloads.ts'
-import { listJob } from '../state/states.ts'
-import type { Store } from '../state/store.ts'
-import { quoted } from '../table/core/key-parts.ts'
-import { newJob } from './adding.ts'
-import { eventOf, setError } from './endings.ts'
+import { newJob } from '../../rules/adding.ts'
+import { eventOf, setError } from '../../rules/endings.ts'
+import { findJob, latestUse, nameRestorer } from '../../state/ids.ts'
+import { extrasOf, isFinal, type Job, writeDetail } from '../../state/job.ts'
+import { detailKey, kinds } from '../../state/keys.ts'
+import { writeResult } from '../../state/payloads.ts'
+import { listJob } from '../../state/states.ts'
+import type { Store } from '../../state/store.ts'
+import { quoted } from '../../table/core/key-parts.ts'
 
 /** No topic has an empty id. */
 const endKey = kinds.importedPosition + quoted('')

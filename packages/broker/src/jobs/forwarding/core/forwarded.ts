@@ -1,9 +1,11 @@
-// Applies what clients before 0.3.0 have written to the queue's other topics. The leader of each of
-// those partitions sends its records. The store keeps its position in each, in the commit that
-// applies them, so a record takes effect once (invariant JOB-9).
+// Applies what was written to the queue's other topics. The leader of each of those partitions
+// sends its records. The store keeps its position in each, in the commit that applies them, so
+// a record takes effect once (invariant JOB-9).
 
 import type { Claim } from '@klamm/protocol/jobs'
 import type { ShareState } from '../../../coordinator/share/core/share-state.ts'
+import { addedAtOf, expectReaders } from '../../events/core/events.ts'
+import { adoptShareState } from '../../migration/core/share-state.ts'
 import { addProduced } from '../../rules/arrivals.ts'
 import { cancelJob, deleteJob } from '../../rules/endings.ts'
 import { setProgress } from '../../rules/progress.ts'
@@ -17,9 +19,7 @@ import { keyAndHeadersOf } from '../../state/payloads.ts'
 import type { Store } from '../../state/store.ts'
 import { isShareMember } from '../../state/workers.ts'
 import { quoted } from '../../table/core/key-parts.ts'
-import { adoptShareState } from './arrivals.ts'
 import { isCancelled, rememberCancellation } from './cancellations.ts'
-import { addedAtOf, expectOldClients } from './events.ts'
 
 export interface ForwardedEvent {
   readonly is: 'cancelled' | 'redriven' | 'completed' | 'progress'
@@ -29,7 +29,7 @@ export interface ForwardedEvent {
   readonly appendedAt: number
   readonly value: string | undefined
   readonly error: string | undefined
-  /** With `completed`: the attempt has failed. 0.4.0 would take a new type as progress. */
+  /** With `completed`: the attempt has failed. */
   readonly hasFailed?: boolean | undefined
   /** See `claimHeader`. */
   readonly claim?: string | undefined
@@ -87,7 +87,7 @@ export function positionIn({ rows }: Store, source: string): number {
 /** Returns the offset of the next record that the store needs; null if it has had none. */
 export function applyForwarded(store: Store, source: string, message: Forwarded): number | null {
   const { epoch, items, state } = message
-  if (message.isRead === true) expectOldClients(store)
+  if (message.isRead === true) expectReaders(store)
   const stored = store.rows.read<Position>(keyOf(source))
   const isQuestion = state === undefined && message.end === 0 && !source.endsWith(inboxSourceSuffix)
   if (stored === undefined && isQuestion) return null

@@ -1,36 +1,21 @@
-// Lets a store's leader wait until it has what was written to the queue's other topics, and runs
-// the upgrade of a queue that was a share group (invariant JOB-9):
-// 1. `state`: the store gets the cancellations, and the share partition stops and hands over its
-//    state. No record becomes a job.
-// 2. `jobs`: the unfinished records of the log and of the priority topics become jobs.
-// Both are stored in the meta row, and a new leader repeats the current one. Clients wait for the
-// end.
+// Lets a store's leader wait until it has what was written to the queue's other topics.
 
 import { Notifier, TaskScope } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { LogOffsets, latest } from '../../coordinator/share/log-offsets.ts'
-import { skipJobNumbers } from '../rules/adding.ts'
-import { ownLog } from '../rules/arrivals.ts'
-import { restartIntake } from '../serving/intake.ts'
 import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
-import { saveMeta } from '../state/meta.ts'
 import type { Store } from '../state/store.ts'
-import { adoptShareState, forgetShareState } from './core/arrivals.ts'
-import { expectOldClients } from './core/events.ts'
 import { positionIn } from './core/forwarded.ts'
+import type { ForwardedTopic } from './forwarded-records.ts'
 import { type ForwardingServices, sourceOf, sourcesOf } from './forwarders.ts'
-import type { OldTopic } from './old-records.ts'
 
 const retryMs = 20
-/** The offsets are looked up again after this time, in case a topic was deleted or truncated. */
-const upgradeWaitMs = 30_000
 
 export class ForwardingProgress implements LeaderPart {
   readonly #leader: StoreLeader
   readonly #services: ForwardingServices
   readonly #scope: TaskScope
   readonly #changed: Notifier
-  #isUpgrading = false
   /** The monotonic times of the first and the last of the failures in a row. */
   #outage: { readonly firstMs: number; readonly lastMs: number } | undefined
 
@@ -45,7 +30,7 @@ export class ForwardingProgress implements LeaderPart {
   }
 
   /** Resolves with whether the store has got all that the topics hold now. Never rejects. */
-  async caughtUp(topics: readonly OldTopic[], timeoutMs: number): Promise<boolean> {
+  async caughtUp(topics: readonly ForwardedTopic[], timeoutMs: number): Promise<boolean> {
     const { clock, image } = this.#services
     const leader = this.#leader
     const { signal } = this.#scope
@@ -74,7 +59,7 @@ export class ForwardingProgress implements LeaderPart {
    * have failed for `outageMs`, so a longer outage delays only the first of them.
    */
   async caughtUpAfterOutage(
-    topics: readonly OldTopic[],
+    topics: readonly ForwardedTopic[],
     timeoutMs: number,
     outageMs: number,
   ): Promise<boolean> {
@@ -98,46 +83,9 @@ export class ForwardingProgress implements LeaderPart {
     this.#changed.notify()
   }
 
-  step(): undefined {
-    if (this.#isUpgrading || this.#leader.store.meta.upgrade === undefined) return
-    this.#isUpgrading = true
-    this.#scope.spawn('upgrade a queue', signal => this.#upgrade(signal))
-  }
+  step(): undefined {}
 
   close(): void {
     this.#services.release(this.#scope)
-  }
-
-  async #upgrade(signal: AbortSignal): Promise<void> {
-    const { partition, store } = this.#leader
-    const { meta } = store
-    const until = async (isDone: () => boolean | Promise<boolean>): Promise<void> => {
-      while (!(await isDone())) await this.#services.clock.sleep(retryMs, signal)
-    }
-    const change = (work: () => boolean): Promise<void> =>
-      until(() => this.#leader.writeError() === undefined && this.#leader.change(work))
-    if (meta.upgrade === 'state') {
-      const state = await this.#services.handOver(partition, signal)
-      await until(() => this.caughtUp(['job-control'], upgradeWaitMs))
-      await change(() => {
-        adoptShareState(store, ownLog, state)
-        restartIntake(store, Math.min(state.startOffset, meta.completeFrom))
-        // A member may still acknowledge an offset, which must not be the number of another job.
-        skipJobNumbers(store, partition.log.logEndOffset)
-        meta.upgrade = 'jobs'
-        expectOldClients(store)
-        saveMeta(store)
-        return true
-      })
-    }
-    await until(() => this.caughtUp(['high', 'low', 'later'], upgradeWaitMs))
-    await change(() => {
-      if (meta.intakeOffset < partition.log.logEndOffset) return false
-      forgetShareState(store)
-      meta.upgrade = undefined
-      saveMeta(store)
-      return true
-    })
-    this.#leader.callAt(0)
   }
 }

@@ -1,5 +1,4 @@
-// The records that clients before 0.3.0 exchange through a queue's other topics: reads them for the
-// store, and builds those that the store writes for them.
+// Reads the records of a queue's other topics, as the items that are forwarded to its store.
 
 import { Buffer } from 'node:buffer'
 import {
@@ -9,7 +8,6 @@ import {
   isControlBatch,
   jobHeaders,
   maxJobIdBytes,
-  type NewRecord,
   openRecords,
   RecordsError,
   readBatchHeader,
@@ -22,15 +20,14 @@ import { addedHeader } from '@klamm/protocol/jobs'
 import { batchesFrom } from '../../log-index/log-batches.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { indexedRecordOf } from '../../schedule/schedule-records.ts'
+import { eventTypeHeader } from '../events/core/events.ts'
 import { type ProducedRecord, producedJobOf, unreadableBatch } from '../serving/produced-jobs.ts'
-import type { OldEvent } from './core/events.ts'
 import type { Forwarded, ForwardedItem } from './core/forwarded.ts'
 
 /** The suffixes of the topics. Of the last three, partition 0 is read. */
-export const oldTopics = ['high', 'low', 'later', 'job-control', 'job-events'] as const
-export type OldTopic = (typeof oldTopics)[number]
+export const forwardedTopics = ['high', 'low', 'later', 'job-control', 'job-events'] as const
+export type ForwardedTopic = (typeof forwardedTopics)[number]
 
-const typeHeader = 'klamm.event'
 const pageBytes = 256 * 1024
 const pageRecords = 1_000
 /** Their deduplication windows are not for the ids of jobs. */
@@ -38,19 +35,10 @@ export const otherKeys = [reservedSchedulePrefix, 'redrive:', 'scheduler:']
 /** How long a retry may stay in the schedule topic after its time. */
 const lateRetryMs = 86_400_000
 
-export function eventRecord(message: string, timestamp: number): NewRecord {
-  const { type, id, addedAt, value, error } = JSON.parse(message) as OldEvent
-  const headers = [textHeader(typeHeader, type), textHeader(addedHeader, addedAt)]
-  headers.push(textHeader(storeEventHeader, ''))
-  if (error !== undefined) headers.push(textHeader(jobHeaders.error, error))
-  const bytes = value === undefined ? null : Buffer.from(value, 'base64')
-  return { key: Buffer.from(id), value: bytes, headers, timestamp }
-}
-
 /** Reads a bounded number of committed records. Throws StorageError if the log is corrupt. */
 export function readItems(
   partition: Partition,
-  kind: OldTopic,
+  kind: ForwardedTopic,
   from: number,
 ): Pick<Forwarded, 'items' | 'end'> {
   const { lastStableOffset, log } = partition
@@ -93,7 +81,7 @@ export function readItems(
 
 function itemOf(
   partition: Partition,
-  kind: OldTopic,
+  kind: ForwardedTopic,
   record: ProducedRecord,
 ): ForwardedItem | undefined {
   const { offset, key, value, headers, timestamp } = record
@@ -114,7 +102,7 @@ function itemOf(
     return { is: 'window', offset, id, untilMs: dedupEndMs && Math.max(dedupEndMs, dueMs) }
   }
   const types = kind === 'job-control' ? (['cancelled'] as const) : reportTypes
-  const is = types.find(each => each === headerText(headers, typeHeader))
+  const is = types.find(each => each === headerText(headers, eventTypeHeader))
   if (is === undefined || headers.some(header => header.key === storeEventHeader)) return undefined
   return {
     is: is === 'failed' ? 'completed' : is,
