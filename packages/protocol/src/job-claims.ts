@@ -64,7 +64,7 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly is: 'released'
       /** The handler was never called, so the claim does not count towards rate limits. */
       readonly isUnstarted?: boolean | undefined
-      /** The job is delayed for this long, and others pass it. Brokers before 0.4.0 refuse it. */
+      /** The job is delayed for this long, and others pass it. */
       readonly delayMs?: number | undefined
       /**
        * Why no worker with this `build` can run the job: it has no `handler` for its name. The
@@ -179,7 +179,7 @@ export interface ClaimedJob extends JobPayload<JobData> {
    * after that one, with the state that it leaves. Its outcome is stale unless that has completed.
    */
   readonly follows?: number | undefined
-  /** A failure would make the job a dead letter. Brokers before 0.4.0 do not tell. */
+  /** A failure would make the job a dead letter. */
   readonly isLastAttempt?: boolean | undefined
   /** The job is held with an `error`, so another failure of its replay holds it at once. */
   readonly hasFailedReplay?: boolean | undefined

@@ -268,7 +268,7 @@ export interface JobRefusal {
 /** The `retention.ms` with which clients create a dead letter topic: 14 days. */
 export const defaultDeadLetterRetentionMs = 14 * 86_400_000
 
-/** The `retention.ms` of `Q.job-events`, which has the progress and results of a legacy queue. */
+/** The `retention.ms` of `Q.job-events`, which has the progress and the results of jobs. */
 export const eventRetentionMs = 3_600_000
 
 /** The `retention.ms` of `Q.job-control`, unless a long `deadLetterRetention` needs more. */

@@ -79,7 +79,6 @@ export const jobParts = [
   'dependents',
 ] as const
 
-/** `replay` needs `klamm.version` 8, and `enqueued` a broker of 0.7.0. */
 export type JobPart = (typeof jobParts)[number] | 'replay' | 'enqueued'
 
 /** The fields from `payload` on are present if their `JobPart` was requested and the job has it. */
@@ -110,7 +109,7 @@ export interface DescribedJob {
   readonly replay?:
     | {
         readonly isExact: boolean
-        /** The steps with a pending undo. Missing before 0.8.0. */
+        /** The steps with a pending undo. */
         readonly undos?: readonly string[] | undefined
         readonly signals: readonly (readonly [name: string, value: Base64])[]
       }
@@ -181,7 +180,7 @@ export interface StoreSummary {
     | undefined
   /** Why no waiting job may start now. */
   readonly heldBy?: QueueHold | undefined
-  /** Why jobs wait until somebody acts. Brokers before 0.4.0 do not say. */
+  /** Why jobs wait until somebody acts. */
   readonly stuck?: Stuck | undefined
   /** The active jobs that are silent for long, and not known to take so long. Missing for 0. */
   readonly overdue?: number | undefined
@@ -191,7 +190,7 @@ export interface StoreSummary {
   readonly unhandled?: UnhandledJobs | undefined
   readonly invalid?: InvalidJobs | undefined
   readonly held?: HeldJobs | undefined
-  /** The first of them, while no instance may run them. Brokers before 0.7.0 do not say. */
+  /** The first of them, while no instance may run them. */
   readonly heldAfterCrash?: readonly CrashHold[] | undefined
   /** Set in partition 0 of a queue that a topic feeds. */
   readonly subscription?: SubscriptionSummary | undefined
@@ -311,7 +310,7 @@ export interface JobQueries {
     {
       readonly counts: Readonly<Partial<Record<JobState, number>>>
       readonly errors: readonly ErrorGroup[]
-      /** With `byError`, since 0.5.0: how many of the jobs other jobs need, and some of those. */
+      /** With `byError`: how many of the jobs other jobs need, and some of those. */
       readonly needed?:
         | { readonly jobs: number; readonly by: readonly Pick<JobAddress, 'topic' | 'id'>[] }
         | undefined
@@ -341,7 +340,7 @@ export interface JobQueries {
     PageQuery & { readonly prefix?: string | undefined },
     Page<StoredState & { readonly cursor: string }>,
   ]
-  /** A subscription's first period after the one with this number. 0.7.0 refuses this query. */
+  /** A subscription's first period after the one with this number. */
   passedRanges: [{ readonly after: number }, PassedRanges | null]
   /** This one and the next only in a BullMQ queue. There may be fewer answers, but at least one. */
   bullmq: [{ readonly queries: readonly BullmqQuery[] }, readonly unknown[]]

@@ -3,7 +3,6 @@
 import { declaredConfig, parseSettingsHead } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
-import { featuresAt, newestLevel } from '@klamm/protocol/levels'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { groupConfigs } from '../../config/group-configs.ts'
@@ -68,7 +67,6 @@ export function storeRules(
     retention: { ms: config.retentionMs, bytes: config.retentionBytes },
     partitionCount: count,
     cloneId: cloneIdOf(image, topicId),
-    has: featuresAt(newestLevel),
     settingsRevision: declared?.revision ?? 0,
     source: partitionIndex === 0 ? sourceOf(image, topicName) : undefined,
   }

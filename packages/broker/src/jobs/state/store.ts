@@ -11,7 +11,6 @@ import type {
   JobRate,
   SchedulerDefinition,
 } from '@klamm/protocol/jobs'
-import type { Features } from '@klamm/protocol/levels'
 import type { BackoffConfig } from '../../config/share-group-config.ts'
 import type { Failure } from '../../retry/core/failure.ts'
 import type { Rows } from '../table/core/rows.ts'
@@ -54,7 +53,6 @@ export interface StoreRules {
   /** Its `retention.ms` and `retention.bytes`. Here -1 means no limit. */
   readonly retention: { readonly ms: number; readonly bytes: number }
   readonly partitionCount: number
-  readonly has: Features
   /** Of the group config `klamm.declared`; 0 without it. */
   readonly settingsRevision: number
   /** The topic that may feed this partition, while it exists. */
