@@ -139,7 +139,7 @@ export class InboxFeed implements StoreFeed {
     const runAt = adoption?.runAt ?? job.runAt ?? headerInteger(record.headers, jobHeaders.at)
     const windowMs = headerInteger(record.headers, jobHeaders.dedup) || undefined
     const hasWindow = windowMs !== undefined
-    // A retry or a redrive from before a migration has another key, and replaces no job with its id.
+    // A retry or a redrive from before a migration has another key, and replaces no job.
     const dedup = job.dedup ?? (hasWindow || job.id !== key ? undefined : 0)
     // Such a producer was told that its job is stored, and would await a dropped one in vain.
     const mayBeAwaited =
@@ -171,7 +171,6 @@ export class InboxFeed implements StoreFeed {
     const queue = {
       isOrdered: isTrue(group.get('klamm.ordered')),
       hasState: isTrue(group.get('klamm.state')),
-      has: { admission: true },
     }
     return producedJobOf(this.#partition, { ...record, key, headers }, queue)
   }

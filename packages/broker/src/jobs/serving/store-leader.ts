@@ -65,7 +65,7 @@ export interface LeaderPart {
   /** Called in each change, before its work. May change the store. */
   beforeWork?(): void
   /** Called before each commit. May change the store. */
-  beforeCommit(): void
+  beforeCommit?(): void
   /** Called by `step`. Returns the monotonic time at which it is needed again, if any. */
   step(mayChange: boolean): number | undefined
   close(): void
@@ -212,7 +212,7 @@ export class StoreLeader {
       for (const part of this.parts) part.beforeWork?.()
       const result = work(store)
       const isDone = !upkeep(store) && !hasMore && isTakenIn
-      for (const part of this.parts) part.beforeCommit()
+      for (const part of this.parts) part.beforeCommit?.()
       raiseFirstJobs(store)
       saveGroups(store)
       this.#commit()

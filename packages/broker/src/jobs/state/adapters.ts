@@ -80,7 +80,7 @@ export interface ProducedJob {
   readonly partitions?: number | undefined
 }
 
-/** How the queue's other topics affect a store, and the reverse (`forwarding/core/other-topics.ts`). */
+/** Connects a store with its queue's other topics (`forwarding/core/other-topics.ts`). */
 export interface OtherTopics<Store> {
   /** Returns the job to add for a record; undefined if it was finished before the migration. */
   arriving(store: Store, source: string, produced: ProducedJob): ProducedJob | undefined

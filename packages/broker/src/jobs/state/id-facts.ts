@@ -1,5 +1,5 @@
-// Facts about job ids that a store keeps for a while. Some are for the changes that
-// reach it through several topics, and so in no fixed order.
+// Facts about job ids that a store keeps for a while. Some are for the changes that reach it
+// through several topics, and so in no fixed order.
 
 import { assert } from '@klamm/base'
 import type { PendingTick } from '../../cron/core/cron-ticks.ts'
