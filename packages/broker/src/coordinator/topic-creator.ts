@@ -60,8 +60,8 @@ export class TopicCreator implements TopicsOnDemand, AsyncDisposable {
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
   }
 
-  ensure(name: string): void {
-    const spec = this.#specOf(name)
+  ensure(name: string, given: Partial<TopicSpec> = {}): void {
+    const spec = this.#specOf(name, given)
     if (spec === undefined || this.#creating.has(name)) return
     // Groups and transactions must not wait behind a client's long list of topics.
     if (this.#creating.size < maxCreating || this.#options.specs.has(name)) this.#start(name, spec)
@@ -102,9 +102,9 @@ export class TopicCreator implements TopicsOnDemand, AsyncDisposable {
    * Returns the settings with which to create the topic, or undefined if the topic is the internal
    * topic of a feature that this broker does not provide.
    */
-  #specOf(name: string): TopicSpec | undefined {
+  #specOf(name: string, given: Partial<TopicSpec>): TopicSpec | undefined {
     const spec = this.#options.specs.get(name)
-    return spec === undefined && !isInternalTopic(name) ? defaultTopicSpec : spec
+    return spec === undefined && !isInternalTopic(name) ? { ...defaultTopicSpec, ...given } : spec
   }
 
   async #create(name: string, spec: TopicSpec, signal: AbortSignal): Promise<void> {

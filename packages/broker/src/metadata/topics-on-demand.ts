@@ -11,10 +11,11 @@ export interface TopicSpec {
 export interface TopicsOnDemand {
   /**
    * Asks the controller to create the topic if it does not exist. An internal topic has its own
-   * partition count, replication factor and configs. Other topics use `num.partitions` and
-   * `default.replication.factor`. Returns immediately; a client that needs the topic retries.
+   * partition count, replication factor and configs. Other topics use `spec`, or else
+   * `num.partitions` and `default.replication.factor`. Returns immediately; a client that needs the
+   * topic retries.
    */
-  ensure(name: string): void
+  ensure(name: string, spec?: Partial<TopicSpec>): void
   /** Whether the controller has refused to create the topic in the last few seconds. */
   wasRefused(name: string): boolean
 }
