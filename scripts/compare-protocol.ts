@@ -118,11 +118,7 @@ const ownFields: ReadonlySet<string> = new Set([
   'ApiVersions.response.klammUnordered',
   'ShareFetch.request.klammMaxSuspicion',
   'ShareFetch.response.responses.partitions.acquiredRecords.klammSuspicion',
-  ...acknowledgementBatches.flatMap(path => [
-    `${path}.klammError`,
-    `${path}.klammStack`,
-    `${path}.klammNotAttempted`,
-  ]),
+  ...acknowledgementBatches.flatMap(path => [`${path}.klammError`, `${path}.klammNotAttempted`]),
 ])
 
 /** Every difference that is not deliberate. The error codes are compared when `tables` is given. */

@@ -156,7 +156,6 @@ export class QueueRequests {
       firstOffset: random.chance(0.9) ? firstOffset : random.pick([-1, 0, firstOffset + 1]),
       lastOffset: random.chance(0.9) ? lastOffset : random.pick([0, lastOffset + 1, 2 ** 53 - 1]),
       acknowledgeTypes: Array.from({ length }, () => random.pick([0, 1, 1, 2, 2, 3, 3, 4])),
-      klammStack: random.pick([null, '', '€'.repeat(9_000)]),
       klammError: random.pick([null, null, '', 'failed', '€'.repeat(2_000)]),
       klammNotAttempted: random.chance(0.2),
     }

@@ -208,7 +208,7 @@ export interface ClaimJobsResult {
    * Any outcome ends one, and gets the answer `stopped` if an undo is left.
    */
   readonly stopping?: readonly Claim[] | undefined
-  /** Whether the cluster's feature level allows `endStep` and all that comes with it. */
+  /** Always true. A worker of the previous release uses `endStep` and `write` only with it. */
   readonly numbersSteps?: boolean | undefined
   /** The worker gets no jobs, because the queue has state and the request had no `followers`. */
   readonly needsState?: boolean | undefined

@@ -305,7 +305,7 @@ export interface JobOperations {
     boolean,
   ]
   log: [{ readonly claim: Claim; readonly text: string }, boolean]
-  /** Appends to the job's output. Needs `ClaimJobsResult.numbersSteps`. False as for `log`. */
+  /** Appends to the job's output. False as for `log`. */
   write: [OutputWrite & { readonly claim: Claim }, boolean]
   /** Saves the result of `step.run`. A saved step never changes. */
   step: [
@@ -319,7 +319,7 @@ export interface JobOperations {
   ]
   /**
    * Like `step`, but it also stores failures, and returns the number of the end. This one and the
-   * next two need `ClaimJobsResult.numbersSteps`, and are false if the claim is not valid any more.
+   * next two are false if the claim is not valid any more.
    */
   endStep: [
     StepStart & {

@@ -18,7 +18,8 @@ interface LastDelivery {
   /** Undefined if the leader has changed since. */
   readonly failure: Failure | undefined
   readonly error: string | undefined
-  readonly stack: string | undefined
+  /** Only a job store knows it. */
+  readonly stack?: string | undefined
 }
 
 export interface FailedRecord {

@@ -347,8 +347,7 @@ export class SharePartition {
   #countMemory(): void {
     let records = 0
     for (const range of this.store.state?.ranges ?? []) {
-      records +=
-        sizeOf(range) + Math.floor(((range.error?.length ?? 0) + (range.stack?.length ?? 0)) / 100)
+      records += sizeOf(range) + Math.floor((range.error?.length ?? 0) / 100)
     }
     this.#context.usage.unfinishedRecords += records - this.#unfinishedRecords
     this.#unfinishedRecords = records

@@ -2,11 +2,7 @@
 // DescribeSharePartitions handlers. The service ties each share session to the session's
 // connection.
 
-import {
-  type ErrorName,
-  maxAcknowledgementErrorBytes,
-  maxAcknowledgementStackBytes,
-} from '@klamm/protocol'
+import { type ErrorName, maxAcknowledgementErrorBytes } from '@klamm/protocol'
 import { shareBrokerConfig } from '../config/share-group-config.ts'
 import type { ReadMemory } from '../fetch/fetch-types.ts'
 import {
@@ -220,7 +216,6 @@ export class ShareService {
     const parsed = parseAcknowledgements(batches, {
       isRenewAck: request.isRenewAck,
       maxErrorLength,
-      maxStackLength: isShort ? 0 : maxAcknowledgementStackBytes,
     })
     if ('error' in parsed) return parsed
     const share = this.#partitions.find(request.groupId, led)

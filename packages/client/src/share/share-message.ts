@@ -1,7 +1,7 @@
 // A message that a share consumer delivers, and the methods that acknowledge it.
 
 import { Buffer } from 'node:buffer'
-import { maxAcknowledgementErrorBytes, maxAcknowledgementStackBytes } from '@klamm/protocol'
+import { maxAcknowledgementErrorBytes } from '@klamm/protocol'
 import { invalid, KafkaError, type KafkaErrorCode } from '../errors.ts'
 import type { Headers } from '../headers.ts'
 import {
@@ -195,23 +195,7 @@ export function failureAcknowledgement(
   error: unknown,
 ): Acknowledgement {
   if (error === undefined) return { type }
-  const { text, stack } = textsOf(error)
-  return {
-    type,
-    error: truncated(text, maxAcknowledgementErrorBytes),
-    stack: stack && truncated(stack, maxAcknowledgementStackBytes),
-  }
-}
-
-/** An `error` for `release` and `reject` whose texts are already formatted. */
-export class FailureTexts {
-  readonly text: string
-  readonly stack: string | undefined
-
-  constructor(text: string, stack?: string) {
-    this.text = text
-    this.stack = stack
-  }
+  return { type, error: truncated(textOf(error), maxAcknowledgementErrorBytes) }
 }
 
 function truncated(text: string, maxBytes: number): string {
@@ -220,15 +204,12 @@ function truncated(text: string, maxBytes: number): string {
   return Buffer.from(text).toString('utf8', 0, maxBytes - 3)
 }
 
-function textsOf(error: unknown): FailureTexts {
+function textOf(error: unknown): string {
   try {
-    if (error instanceof FailureTexts) return error
-    if (error instanceof Error) return new FailureTexts(`${error.name}: ${error.message}`)
-    return new FailureTexts(
-      typeof error === 'object' ? (JSON.stringify(error) ?? '') : String(error),
-    )
+    if (error instanceof Error) return `${error.name}: ${error.message}`
+    return typeof error === 'object' ? (JSON.stringify(error) ?? '') : String(error)
   } catch {
-    return new FailureTexts('a thrown value that cannot be converted to JSON')
+    return 'a thrown value that cannot be converted to JSON'
   }
 }
 

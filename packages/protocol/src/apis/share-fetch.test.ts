@@ -8,7 +8,6 @@ const batch = {
   lastOffset: 4,
   acknowledgeTypes: [2],
   klammError: null,
-  klammStack: null,
   klammNotAttempted: false,
 }
 const acknowledge = (acknowledgement: AcknowledgementBatch) => ({

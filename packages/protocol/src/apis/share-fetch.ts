@@ -43,9 +43,6 @@ export const shareSessionEpochs = { open: 0, close: -1 } as const
 /** The maximum length of `klammError`, in UTF-8 bytes. */
 export const maxAcknowledgementErrorBytes = 4096
 
-/** The maximum length of `klammStack`, in UTF-8 bytes. */
-export const maxAcknowledgementStackBytes = 8192
-
 const acknowledgementBatch = {
   firstOffset: int64Clamped(),
   /** Inclusive. */
@@ -61,8 +58,7 @@ const acknowledgementBatch = {
    * Klamm only: the released records were not processed, so this delivery attempt is not counted.
    */
   klammNotAttempted: bool({ tag: 10_001 }),
-  /** Klamm only: the stack trace and the causes of `klammError`, also for dead letters. */
-  klammStack: nullableString({ tag: 10_002, default: null }),
+  // Tag 10_002 is retired: it held a stack trace.
 }
 
 /**

@@ -454,10 +454,10 @@ const errors = {
 }
 
 function outcomeOf(claim: Claim, acknowledgement: Acknowledgement): JobOutcome {
-  const { type, error, stack, isNotAttempted } = acknowledgement
+  const { type, error, isNotAttempted } = acknowledgement
   if (type === 'accept' || type === 'renew') return { claim, is: 'completed' }
   if (type === 'release' && isNotAttempted) return { claim, is: 'released' }
-  return { claim, is: 'failed', error: error ?? errors[type], stack, isFinal: type !== 'release' }
+  return { claim, is: 'failed', error: error ?? errors[type], isFinal: type !== 'release' }
 }
 
 /** `report` is what the consumer has written to the queue's events before it acknowledged. */

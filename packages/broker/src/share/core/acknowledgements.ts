@@ -15,14 +15,12 @@ export interface AcknowledgementBatch {
   readonly lastOffset: number
   readonly acknowledgeTypes: readonly number[]
   readonly klammError: string | null
-  readonly klammStack: string | null
   readonly klammNotAttempted: boolean
 }
 
 export interface Acknowledgement extends Span {
   readonly type: AcknowledgeType
   readonly error: string | undefined
-  readonly stack?: string | undefined
   /** For a release: whether the delivery is excluded from the record's delivery count. */
   readonly isNotAttempted: boolean
 }
@@ -36,7 +34,6 @@ export interface AcknowledgementLimits {
   readonly isRenewAck: boolean
   /** Longer error texts are truncated. */
   readonly maxErrorLength: number
-  readonly maxStackLength: number
 }
 
 /**
@@ -47,7 +44,7 @@ const maxAcknowledgedRanges = 50_000
 
 export function parseAcknowledgements(
   batches: readonly AcknowledgementBatch[],
-  { isRenewAck, maxErrorLength, maxStackLength }: AcknowledgementLimits,
+  { isRenewAck, maxErrorLength }: AcknowledgementLimits,
 ): readonly Acknowledgement[] | ShareError {
   const runs: Acknowledgement[] = []
   let end = 0
@@ -56,7 +53,6 @@ export function parseAcknowledgements(
     if (message !== undefined) return { error: 'INVALID_REQUEST', message }
     const { firstOffset, acknowledgeTypes: types, klammNotAttempted: isNotAttempted } = batch
     const error = truncated(batch.klammError, maxErrorLength)
-    const stack = truncated(batch.klammStack, maxStackLength) || undefined
     end = batch.lastOffset + 1
     for (let from = 0, to = 1; from < types.length; from = to++) {
       while (to < types.length && types[to] === types[from]) to += 1
@@ -73,7 +69,7 @@ export function parseAcknowledgements(
         return { error: 'INVALID_REQUEST', message: text }
       }
       const runEnd = types.length === 1 ? end : firstOffset + to
-      runs.push({ first: firstOffset + from, end: runEnd, type, error, stack, isNotAttempted })
+      runs.push({ first: firstOffset + from, end: runEnd, type, error, isNotAttempted })
     }
   }
   return runs

@@ -19,7 +19,6 @@ export interface FailedDelivery {
   readonly deliveryCount: number
   readonly failure: Failure
   readonly error: string | undefined
-  readonly stack: string | undefined
   readonly suspicion: Suspicion
   /** Whether no other record of the share partition failed in the same event. */
   readonly isOnlyOne: boolean
@@ -28,7 +27,7 @@ export interface FailedDelivery {
 }
 
 export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): RecordRange {
-  const { offset, deliveryCount, failure, error, stack } = delivery
+  const { offset, deliveryCount, failure, error } = delivery
   const { log, rules, nowMs, random } = inputs
   const span = { first: offset, end: offset + 1 }
   const storage = 'changed'
@@ -49,7 +48,7 @@ export function afterFailure(delivery: FailedDelivery, inputs: ShareInputs): Rec
   }
   if (failure === 'rejected' || attempts >= limit) {
     if (rules.deadLetterTopic === undefined) return recordRange(span, 'finished', { storage })
-    return recordRange(span, 'deadLettering', { deliveryCount, storage, failure, error, stack })
+    return recordRange(span, 'deadLettering', { deliveryCount, storage, failure, error })
   }
   const delayMs = failure === 'disconnected' ? 0 : retryDelayMs(rules.backoff, attempts, random)
   // A record that waits for its retry in this partition occupies one of the `maxRecordLocks` slots.

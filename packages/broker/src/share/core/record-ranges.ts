@@ -42,8 +42,6 @@ export interface RecordRange extends Span {
    * `deadLettering` or `rescheduling`.
    */
   readonly error: string | undefined
-  /** The stack trace of that error. It is not persisted. */
-  readonly stack: string | undefined
   /** Applies to the current delivery, or else the next. Not persisted; see `suspicionOf`. */
   readonly suspicion: Suspicion
 }
@@ -64,7 +62,6 @@ export function recordRange(span: Span, state: RangeState, details: Details = {}
     storage: details.storage ?? 'stored',
     failure: details.failure,
     error: details.error,
-    stack: details.stack,
     suspicion: details.suspicion ?? suspicions.none,
   }
 }
@@ -178,7 +175,6 @@ function isAlike(a: RecordRange, b: RecordRange): boolean {
     a.storage === b.storage &&
     a.failure === b.failure &&
     a.error === b.error &&
-    a.stack === b.stack &&
     a.suspicion === b.suspicion
   )
 }

@@ -342,9 +342,8 @@ export class SharePartitionState {
     }
     let backingOff: number | undefined
     return (range: RecordRange, failure: Failure, why: Acknowledgement | undefined) => {
-      const { error, stack } = why ?? {}
       const { deliveryCount, suspicion } = range
-      const delivery = { deliveryCount, failure, error, stack, suspicion, isOnlyOne }
+      const delivery = { deliveryCount, failure, error: why?.error, suspicion, isOnlyOne }
       const result: RecordRange[] = []
       backingOff ??= this.#ranges.count(isBackingOff)
       for (let offset = range.first; offset < range.end; offset++) {

@@ -7,8 +7,6 @@ export interface Acknowledgement {
   readonly type: 'gap' | 'accept' | 'release' | 'reject' | 'renew'
   /** Why the record was released or rejected. Sent only to Klamm brokers. */
   readonly error?: string | undefined
-  /** The stack trace and the causes of that error. Sent only to Klamm brokers. */
-  readonly stack?: string | undefined
   /** True if the record was released before processing began. Sent only to Klamm brokers. */
   readonly notAttempted?: boolean | undefined
 }
