@@ -25,7 +25,7 @@ export const healthCodes = {
   'damaged-backup': ['backup_damaged', 'backup_incomplete'],
   'second-cluster': ['second_cluster', 'possible_copy'],
   'expiring-certificate': ['certificate_expiring', 'certificate_invalid'],
-  'rolling-upgrade': ['upgrade_unfinished', 'upgrade_needed'],
+  'rolling-upgrade': ['upgrade_unfinished'],
   'dead-letters': ['dead_letters'],
   'queue-backlog': [
     'queue_no_workers',

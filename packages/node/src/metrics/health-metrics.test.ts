@@ -41,7 +41,6 @@ const noticeCodes = [
   'possible_copy',
   'certificate_expiring',
   'certificate_invalid',
-  'upgrade_needed',
 ] as const
 
 const troubled = reportWith({
