@@ -11,7 +11,7 @@ export interface Work {
   /** Set once the cluster has acknowledged it. */
   id?: string
   isDone: boolean
-  /** Nothing is promised for it: code skips it, or it was sent before the cluster had the level. */
+  /** Nothing is promised for it, because code skips it. */
   isExempt: boolean
   hasMetBug: boolean
   /** The effects of the steps whose results its handler has seen. */

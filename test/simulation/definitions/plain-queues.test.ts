@@ -1,7 +1,8 @@
 // A queue of `kafka.queue` has the same defaults as a definition.
 
+import { setImmediate } from 'node:timers/promises'
 import { json } from '@klamm/client'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
 import { onSite, rate } from './deploying.ts'
 import { queueName, type Site } from './site.ts'
@@ -30,6 +31,18 @@ test.for([
     expect(errors).toEqual(Array(count).fill(['ERR_DELIVERY_TIMEOUT', true]))
   })(),
 )
+
+test('an add that is refused at once does not reject again after its sendTimeout', () =>
+  onSite(async site => {
+    const onUnhandled = vi.fn()
+    process.on('unhandledRejection', onUnhandled)
+    onTestFinished(() => void process.off('unhandledRejection', onUnhandled))
+    const queue = await (await site.start()).kafka.queue(queueName)
+    await expect(queue.add('send', 1n)).rejects.toMatchObject({ code: 'ERR_SERIALIZATION' })
+    await site.sleep(20_000)
+    await setImmediate()
+    expect(onUnhandled).not.toHaveBeenCalled()
+  })())
 
 test.for([
   [{}, [10], 1],

@@ -72,8 +72,18 @@ function limited<T>(
       return target
     },
   }
-  void call(limit)
-    .then(resolve, reject)
-    .then(() => timer?.cancel())
+  const fail = (cause: unknown): void => {
+    timer?.cancel()
+    reject(cause)
+  }
+  try {
+    call(limit).then(result => {
+      timer?.cancel()
+      resolve(result)
+    }, fail)
+  } catch (cause) {
+    // Invalid jobs are refused synchronously.
+    fail(cause)
+  }
   return promise
 }
