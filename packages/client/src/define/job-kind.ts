@@ -2,11 +2,11 @@
 
 import { invalid } from '../errors.ts'
 import { checkOneOf, formatValue } from '../option-checks.ts'
-import type { SendLimit, Timed } from '../queue/adding/send-timeout.ts'
 import type { DefinedTarget, JobLink, RunLink } from '../queue/definitions/definitions.ts'
 import { markOversize } from '../queue/errors/thrown.ts'
 import { checkLabel, checkNames } from '../queue/options/options.ts'
 import { checkReplayOptions, type ReplaySettings } from '../queue/options/replay-options.ts'
+import type { SendLimit, Timed } from '../queue/options/send-timeout.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
 import type { AddedJob, Job, JobOptions, JobTemplate } from '../queue/types/types.ts'

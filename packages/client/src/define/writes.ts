@@ -1,8 +1,8 @@
 // The methods of a definition and of its jobs that apply a job's schemas.
 
 import { mustBe } from '../option-checks.ts'
-import { type SendLimit, sendLimit, type Timed } from '../queue/adding/send-timeout.ts'
 import { jobLink } from '../queue/definitions/definitions.ts'
+import { type SendLimit, sendLimit, type Timed } from '../queue/options/send-timeout.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'

@@ -4,15 +4,15 @@ import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import type { Kafka } from '../../kafka.ts'
 import { checkInteger, checkOneOf, mustBe } from '../../option-checks.ts'
+import { msOf } from '../../queue/common/durations.ts'
+import { type TopicSettings, topicsOfClient } from '../../queue/definitions/events.ts'
+import { checkLabel, checkNames, quotedTable } from '../../queue/options/options.ts'
 import {
   noLimit,
   type SendLimit,
   sendTimeoutOf,
   type Timed,
-} from '../../queue/adding/send-timeout.ts'
-import { msOf } from '../../queue/common/durations.ts'
-import { type TopicSettings, topicsOfClient } from '../../queue/definitions/events.ts'
-import { checkLabel, checkNames, quotedTable } from '../../queue/options/options.ts'
+} from '../../queue/options/send-timeout.ts'
 import { checkSettings } from '../../queue/options/settings.ts'
 import { shortRetentions } from '../../queue/options/unit-warnings.ts'
 import type { OpenTopic, OpenTopics } from '../../queue/topics/open-topics.ts'

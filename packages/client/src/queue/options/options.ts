@@ -6,7 +6,6 @@ import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import { checkInteger, checkNumber, checkOneOf, formatValue, mustBe } from '../../option-checks.ts'
-import { sendTimeoutOf } from '../adding/send-timeout.ts'
 import { inMs, msOf } from '../common/durations.ts'
 import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs, yearMs } from '../common/limits.ts'
 import { checkHeaders } from '../payloads/job-headers.ts'
@@ -22,6 +21,7 @@ import type {
   RepeatOptions,
   WaitOptions,
 } from '../types/types.ts'
+import { sendTimeoutOf } from './send-timeout.ts'
 import { checkBackoff, checkSettings, settingNames } from './settings.ts'
 
 export const runOptionNames = ['priority', 'attempts', 'backoff', 'timeout'] as const

@@ -3,16 +3,19 @@
 import type { Clock, Timer } from '@klamm/base/env'
 import { nodeClock } from '../../default-env.ts'
 import { KafkaError } from '../../errors.ts'
-import type { Kafka } from '../../kafka.ts'
 import { mustBe } from '../../option-checks.ts'
+import type { KafkaOptions } from '../../options.ts'
 import { msOf } from '../common/durations.ts'
 import { maxTimerMs } from '../common/limits.ts'
 import type { AddOptions } from '../types/types.ts'
 
+/** A wrapper or a test double of `Kafka` may lack the method. */
+type Origin = { origin?(): { readonly options: KafkaOptions } }
+
 /** The limit of one call. Its methods return their argument, and add no wait that could reorder. */
 export interface SendLimit {
   /** Starts the time, on the client's clock. */
-  start<Client extends Partial<Kafka>>(client: Client): Client
+  start<Client extends object>(client: Client): Client
   /** Call just before sending. Throws if the caller has learned that nothing was stored. */
   sending<Target>(target: Target): Target
 }
@@ -63,7 +66,7 @@ function limited<T>(
   let timer: Timer | undefined = clock?.setTimer(ms, expire)
   const limit: SendLimit = {
     start(client) {
-      timer ??= (client.origin?.().options.env?.clock ?? nodeClock).setTimer(ms, expire)
+      timer ??= ((client as Origin).origin?.().options.env?.clock ?? nodeClock).setTimer(ms, expire)
       return client
     },
     sending(target) {
