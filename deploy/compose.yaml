@@ -8,8 +8,8 @@ services:
       NODE_ENV: production
       # The image's user must own this directory, so create it in your Dockerfile.
       KLAMM_BROKER_DATA_DIRECTORY: /var/lib/klamm
-      KLAMM_BROKER_JOIN: api:9192
-      KLAMM_BROKER_EXPECT: "1"
+      # The only instance with data needs no `join`, just an address for the workers.
+      KLAMM_BROKER_PEERS_ADVERTISE: api:9192
       KLAMM_BROKER_PEERS_SECRET: ${PEERS_SECRET:?}
     volumes: ["jobs:/var/lib/klamm"]
     healthcheck:

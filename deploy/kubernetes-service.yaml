@@ -2,6 +2,8 @@
 # and create the Secret first:
 #   kubectl create secret generic orders --from-literal=peers-secret="$(openssl rand -hex 32)" \
 #     --from-literal=metrics-token="$(openssl rand -hex 32)"
+# After the first deploy, and only then, create the cluster:
+#   kubectl exec orders-0 -- node_modules/.bin/klamm cluster init
 apiVersion: v1
 kind: Service
 metadata:
@@ -88,8 +90,6 @@ spec:
             - { name: KLAMM_BROKER_DATA_DIRECTORY, value: /var/lib/orders/data }
             - { name: KLAMM_BROKER_JOIN, value: "orders-peers:9192" }
             - { name: KLAMM_BROKER_EXPECT, value: "3" }
-            # Change this to "false" after the first deploy, so that no empty cluster can form.
-            - { name: KLAMM_BROKER_BOOTSTRAP, value: "true" }
             - name: KLAMM_BROKER_PEERS_SECRET
               valueFrom: { secretKeyRef: { name: orders, key: peers-secret } }
             - { name: KLAMM_BROKER_METRICS, value: "0.0.0.0:9404" }

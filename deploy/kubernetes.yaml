@@ -1,5 +1,7 @@
 # Brokers as a StatefulSet that may be scaled; see docs/run/scaling.md. The Secret `klamm` is in
 # docs/run/several-machines.md. For brokers inside your own service, see kubernetes-service.yaml.
+# After the first deploy, and only then, create the cluster:
+#   kubectl exec klamm-0 -- klamm cluster init
 apiVersion: v1
 kind: Service
 metadata:
@@ -63,8 +65,6 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - { name: KLAMM_BROKER_JOIN, value: "klamm:9192" }
             - { name: KLAMM_BROKER_EXPECT, value: "3" }
-            # Change this to "false" after the first deploy, so that no empty cluster can form.
-            - { name: KLAMM_BROKER_BOOTSTRAP, value: "true" }
             - { name: KLAMM_BROKER_DATA_DIRECTORY, value: /var/lib/klamm/data }
             - { name: KLAMM_BROKER_PEERS_SECRET_FILE, value: /etc/klamm/peers-secret }
             - { name: KLAMM_BROKER_METRICS, value: "0.0.0.0:9404" }

@@ -6,6 +6,7 @@ import { nodeClock, systemRandom } from '@klamm/base/node'
 import type { KafkaError } from '@klamm/client'
 import { systemResolve } from '@klamm/node/join/addresses'
 import { ClusterNetwork } from '@klamm/node/join/cluster-network'
+import type { SurveyEnv } from '@klamm/node/join/survey'
 import { type TcpAddress, visit } from '@klamm/node/peers/guest'
 import { peerSockets } from '@klamm/node/peers/peer-network'
 import { privateCaller } from '@klamm/node/peers/private-port'
@@ -19,10 +20,14 @@ const probeMs = 1_500
 
 /** `brokers` is the value of -b. */
 export async function peerClientNetwork(login: PeerLogin, brokers: string): Promise<Network> {
+  const env = await guestEnv(login)
+  return new ClusterNetwork({ ...env, random: systemRandom(), join: addressesIn(brokers) })
+}
+
+export async function guestEnv(login: PeerLogin): Promise<SurveyEnv> {
   const tcp = await peerSockets(login, { log: silentLogger })
   const sockets = privateCaller(tcp, () => login.portSecret)
-  const env = { sockets, resolve: systemResolve, clock: nodeClock, random: systemRandom() }
-  return new ClusterNetwork({ ...env, join: addressesIn(brokers) })
+  return { sockets, resolve: systemResolve, clock: nodeClock }
 }
 
 /**
@@ -102,7 +107,7 @@ async function probe(
 }
 
 /** The client reports malformed addresses. */
-function addressesIn(brokers: string): TcpAddress[] {
+export function addressesIn(brokers: string): TcpAddress[] {
   return brokers.split(',').flatMap(text => {
     const [, inBrackets, plain, port] = /(?:\[(.+)\]|([^\s:/]+)):(\d+)\s*$/.exec(text) ?? []
     const host = inBrackets ?? plain

@@ -7,6 +7,7 @@ import { closeSync, cpSync, mkdirSync, openSync, rmSync, statSync } from 'node:f
 import { join } from 'node:path'
 import { fork } from '@klamm/base/fixture'
 import { eventually } from '../../integration/eventually.ts'
+import { inAnHour } from '../../integration/first-deploy.ts'
 import { bundledCommand } from '../../integration/package/bundled.ts'
 import type { Orders, Report, Request } from './instance.ts'
 import type { Death } from './killing-job.ts'
@@ -70,8 +71,10 @@ export class Platform implements AsyncDisposable {
 
   /** Starts a new service with `count` instances, and fills its backlog. */
   async found(count: number): Promise<Instance[]> {
-    this.env = { KLAMM_BROKER_EXPECT: `${count}`, ...this.env }
+    const usual = { KLAMM_BROKER_EXPECT: `${count}`, ...this.env }
+    this.env = { ...usual, KLAMM_BROKER_BOOTSTRAP: inAnHour() }
     const instances = await this.add(count)
+    this.env = usual
     const filler = this.#request({ kind: 'fill', bytes: this.#options.storedBytes })
     await this.#timed('backlog filled', () => (filler.hasFilled ? undefined : 'filling'))
     return instances

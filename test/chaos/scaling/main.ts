@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { fork, keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Command, Option } from 'commander'
 import { eventually } from '../../integration/eventually.ts'
+import { inAnHour } from '../../integration/first-deploy.ts'
 import { freePorts } from '../../integration/free-ports.ts'
 import { bundledCommand } from '../../integration/package/bundled.ts'
 import type { Report } from './instance.ts'
@@ -41,6 +42,7 @@ function start(i: number): void {
     ...process.env,
     KLAMM_BROKER_JOIN: addresses.join(),
     KLAMM_BROKER_EXPECT: '1',
+    KLAMM_BROKER_BOOTSTRAP: starts === 0 ? inAnHour() : undefined,
     KLAMM_BROKER_DATA_DIRECTORY: join(directory, `data-${i}`),
     KLAMM_BROKER_PEERS_LISTEN: addresses[i],
     KLAMM_BROKER_PEERS_SECRET: 'the secret of the instances in this test',

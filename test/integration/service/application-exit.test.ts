@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers'
 import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { type BrokerOptions, startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
+import { inAnHour } from '../first-deploy.ts'
 import { freePorts } from '../free-ports.ts'
 import { bundledApplication } from '../package/bundled.ts'
 
@@ -89,7 +90,10 @@ test('the only voter of two instances passes on its vote and its partitions', as
   const port = await freePorts(2)
   const addresses = [port, port + 1].map(each => `127.0.0.1:${each}`)
   const at = (index: number) => ({ join: addresses, peers: { listen: addresses[index] } })
-  const voter = application({ ...at(0), expect: 1 }, "throw new Error('a bug')")
+  const voter = application(
+    { ...at(0), expect: 1, bootstrap: inAnHour() },
+    "throw new Error('a bug')",
+  )
   await voter.running
   await using other = await startBroker({ ...inline, ...at(1), dataDirectory: newDirectory() })
   await expect.poll(async () => (await other.health()).isReady, { timeout: 60_000 }).toBe(true)

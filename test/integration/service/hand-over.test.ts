@@ -7,6 +7,7 @@ import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
 import { eventually } from '../eventually.ts'
+import { inAnHour } from '../first-deploy.ts'
 import { freePorts } from '../free-ports.ts'
 import { bundledCommand } from '../package/bundled.ts'
 
@@ -28,6 +29,7 @@ test.each([
   const envOf = (i: number) => ({
     ...env,
     KLAMM_BROKER_EXPECT: '1',
+    KLAMM_BROKER_BOOTSTRAP: inAnHour(),
     KLAMM_BROKER_DATA_DIRECTORY: join(directory, `${i}`),
     KLAMM_BROKER_PEERS_LISTEN: addresses[i],
     KLAMM_BROKER_CONFIG_KLAMM_AUTOPILOT_COPY_BYTES_PER_SECOND: '1024',

@@ -1,12 +1,14 @@
 // startBroker with `join`: forming a cluster, joining one, and never having two.
 
-import { cpSync } from 'node:fs'
+import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../eventually.ts'
+import { inAnHour } from '../first-deploy.ts'
 import { freePorts } from '../free-ports.ts'
+import { klamm } from '../klamm-command.ts'
 
 const secret = 'the secret of the instances in this test'
 
@@ -109,9 +111,54 @@ test('two clusters never merge, say so, and get no new instance', async () => {
 
 test('an instance with another secret says so, and forms no cluster', async () => {
   const { start, addresses } = await service(2)
-  await (await start(0, { expect: 1 })).ready()
+  await (await start(0, { expect: 1, bootstrap: inAnHour() })).ready()
   const peers = { secret: 'x'.repeat(32), listen: addresses[1] }
-  await until(await start(1, { expect: 1, peers }), 'different peers.secret')
+  await until(await start(1, { expect: 1, bootstrap: inAnHour(), peers }), 'different peers.secret')
+})
+
+test('instances that cannot ask everyone wait for klamm cluster init', async () => {
+  const { start, addresses, dataOf } = await service(4)
+  const file = `${dataOf(0)}.secret`
+  writeFileSync(file, secret)
+  const init = (...args: string[]) =>
+    klamm('cluster', 'init', '-b', `${addresses[1]}`, '--format', 'json', ...args)
+  const withSecret = ['--peers-secret-file', file, '--timeout', '60']
+  const failure = (text: string) => ({ code: 1, err: expect.stringContaining(text) })
+  expect(await init(...withSecret)).toMatchObject(failure('no instance answers'))
+  // Neither `true` nor a time that has passed is a permission.
+  const past = new Date(Date.now() - 1_000).toISOString()
+  const brokers = await Promise.all(
+    [true, true, past].map((bootstrap, i) => start(i, { bootstrap })),
+  )
+  for (const [i, each] of brokers.entries())
+    await until(each, `"klamm cluster init -b ${addresses[i]}"`)
+  expect(await init()).toMatchObject(failure("needs the cluster's peers.secret"))
+  const { code, out } = await init(...withSecret)
+  await allReady(brokers)
+  const { clusterId } = JSON.parse(out)
+  expect([code, ...brokers.map(each => each.clusterId)]).toEqual([0, ...Array(3).fill(clusterId)])
+  expect(await init(...withSecret)).toMatchObject(failure(`${clusterId} exists already`))
+})
+
+test('klamm cluster init reports what the instances still wait for', async () => {
+  const { start, addresses } = await service(3)
+  await until(await start(0, { peers: { listen: addresses[0] } }), 'no answer')
+  const { code, err } = await klamm('cluster', 'init', '-b', `${addresses[0]}`, '--timeout', '1')
+  expect([code, err]).toEqual([1, expect.stringContaining(`no answer from ${addresses[1]}`)])
+})
+
+test('a time in bootstrap must have a zone, and must be near', async () => {
+  const { start } = await service(3)
+  await expect(start(0, { bootstrap: '2030-01-31T12:00' })).rejects.toThrow('a time with its zone')
+  await expect(start(0, { bootstrap: '2999-01-31T12:00Z' })).rejects.toThrow('two hours ahead')
+})
+
+test('an instance without join serves instances without a disk under its name', async () => {
+  const { alone, addresses } = await service(1)
+  const advertise = `${addresses[0]}`.replace('127.0.0.1', 'localhost')
+  await (await alone(0, { peers: { secret, advertise } })).ready()
+  await using worker = await startBroker({ join: advertise, peers: { secret }, env: {} })
+  await (await worker.client().queue('mail')).add('a', 'b')
 })
 
 test('bootstrap: false keeps a lone instance from starting empty', async () => {

@@ -335,8 +335,11 @@ class Run {
     const config = new Map([...configOf(scenario), ['klamm.demotion.enable', 'true']])
     config.delete('klamm.autopilot.replace.after.ms')
     const fleet = new Fleet(this.#world, scenario, config, this.#site(prefix, restores))
+    // Only the first deploy of all has a permission to found a cluster. A restore needs none.
+    if (this.#fleets.length > 0) fleet.bootstrapUntilMs = undefined
     this.#fleets.push(fleet)
     for (const _ of machines) fleet.add()
+    fleet.bootstrapUntilMs = undefined
     const env = this.#world.node(`${prefix}application`).start()
     const join = fleet.joinHosts.map(host => ({ kind: 'tcp', host, port: peerPort }) as const)
     const network = new ClusterNetwork({ ...env, sockets: env.peers, resolve: fleet.resolve, join })

@@ -81,6 +81,8 @@ export class Fleet {
   hasLostListedDisk = false
   /** The hosts whose peer port refuses the connections of other instances. */
   readonly closedPorts = new Set<string>()
+  /** The time in `bootstrap` of the instances that start, on the scheduler's clock. */
+  bootstrapUntilMs: number | undefined
   readonly #scenario: Scenario
   readonly #config: ReadonlyMap<string, string>
   readonly #dnsRandom
@@ -96,6 +98,7 @@ export class Fleet {
     this.brokerIds = scenario.slots
     this.#scenario = scenario
     this.#config = config
+    this.bootstrapUntilMs = world.scheduler.nowMs + 3_600_000
     this.#dnsRandom = world.random(`${site.prefix}dns`)
   }
 
@@ -186,6 +189,9 @@ export class Fleet {
       join,
       generations,
       expect: this.#scenario.expect,
+      bootstrapUntilMs:
+        this.bootstrapUntilMs &&
+        env.clock.wallMs() + this.bootstrapUntilMs - this.world.scheduler.nowMs,
       listen: address,
       advertised: address,
       sockets,

@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { Fleet } from './fleet.ts'
+import { foundingSeeds, simulateFounding } from './founding.ts'
 import { fleetWithHiddenSurvivor } from './hidden-survivor.ts'
 
 function waits({ instances }: Fleet): (string | undefined)[] {
@@ -29,3 +30,8 @@ test('an instance that has seen a cluster keeps those that have not from forming
     ...Array(2).fill(expect.stringContaining('has seen an existing cluster')),
   ])
 })
+
+test.each(Array.from({ length: foundingSeeds }, (_, i) => i + 1))(
+  'empty instances found a cluster only with a proof or a permission, with seed %i',
+  simulateFounding,
+)

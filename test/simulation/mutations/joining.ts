@@ -2,14 +2,16 @@
 
 import { BrokerHeartbeats } from '../../../packages/broker/src/metadata/controller/heartbeats.ts'
 import { Quorum } from '../../../packages/broker/src/quorum/quorum.ts'
+import { FoundingPermission } from '../../../packages/node/src/join/founding-permission.ts'
 import { Newcomer } from '../../../packages/node/src/join/newcomer.ts'
 import { AddressBook } from '../../../packages/node/src/peers/address-book.ts'
 import { Checker } from '../elastic/checker.ts'
+import { simulateFounding } from '../elastic/founding.ts'
 import { fleetWithHiddenSurvivor } from '../elastic/hidden-survivor.ts'
 import { scenarioOf } from '../elastic/scenario.ts'
 import { simulateElastic } from '../elastic/simulation.ts'
 import { Violation } from '../violation.ts'
-import { type Mutation, method } from './mutation.ts'
+import { getter, type Mutation, method, violationOf } from './mutation.ts'
 
 /** Reckless seeds are short, and are about the first seconds of a cluster. */
 function hunting(invariant: string, isReckless: boolean): NonNullable<Mutation['hunt']> {
@@ -34,6 +36,9 @@ async function besideHiddenSurvivor(seed: number): Promise<Error | undefined> {
   }
 }
 
+const whileFounding: Mutation['hunt'] = seed =>
+  simulateFounding(seed).then(() => undefined, violationOf)
+
 export const joiningMutations: readonly Mutation[] = [
   {
     name: 'join-silence-counts-as-empty',
@@ -55,6 +60,23 @@ export const joiningMutations: readonly Mutation[] = [
       method(Newcomer.prototype, 'lookAround', original => {
         return async function (signal) {
           return (await original.call(this, signal)).filter(({ source }) => source !== 'caller')
+        }
+      }),
+  },
+  {
+    name: 'join-founds-unasked',
+    what: 'empty instances that find only each other found a cluster',
+    hunt: whileFounding,
+    apply: () => method(FoundingPermission.prototype, 'refusal', () => () => undefined),
+  },
+  {
+    name: 'join-permission-stays-on',
+    what: 'a time in `bootstrap` still permits a new cluster after it has passed',
+    hunt: whileFounding,
+    apply: () =>
+      getter(FoundingPermission.prototype, 'isGiven', original => {
+        return function () {
+          return original.call(this) || this.hasExpired
         }
       }),
   },

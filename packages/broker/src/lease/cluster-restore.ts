@@ -44,6 +44,8 @@ export class ClusterRestore implements AsyncDisposable {
   /** The highest Raft term in the backup. */
   #term = 0
   #hasAnswer = false
+  /** Whether `obstacleToFounding` has last found a point to restore. */
+  hasPoint = false
 
   constructor(options: ClusterRestoreOptions) {
     this.#options = options
@@ -103,6 +105,8 @@ export class ClusterRestore implements AsyncDisposable {
     if (!lease.isHeld) throw new ConfigError('another instance has restored the cluster meanwhile')
     const { holder } = present(lease.observed?.entry, 'a lease that is held has an entry')
     const { point } = found
+    if (point === undefined && this.hasPoint)
+      throw new ConfigError(`the restore points in ${env.store.location} have vanished`)
     if (point === undefined) return { clusterId: found.claimedId }
     // With an old id, it would pass for a copy of that broker, which fences nothing.
     const brokerId = assignBrokerId(point.image, []).reply
@@ -143,6 +147,7 @@ export class ClusterRestore implements AsyncDisposable {
       )
     }
     this.#term = term
+    this.hasPoint = point !== undefined
     if (point === undefined && !mayBootstrap)
       throw new ConfigError(`${store.location} has nothing to restore, and bootstrap is false`)
     const isLeased = point?.name.isLeased === true && lease.observed?.entry !== undefined

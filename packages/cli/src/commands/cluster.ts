@@ -9,6 +9,7 @@ import { withAdmin } from '../options.ts'
 import { isHumanReadable, printFields, printRows, printStatus, write } from '../output.ts'
 import { autopilotCommand } from './cluster-autopilot.ts'
 import { acceptLossCommand, healthCommand } from './cluster-health.ts'
+import { initCommand } from './cluster-init.ts'
 import { upgradeCommand } from './cluster-upgrade.ts'
 
 export function clusterCommand(): Command {
@@ -20,6 +21,7 @@ export function clusterCommand(): Command {
     .addCommand(quorum())
     .addCommand(autopilotCommand())
     .addCommand(upgradeCommand())
+    .addCommand(initCommand())
     .addCommand(newId())
 }
 

@@ -79,8 +79,12 @@ export type BrokerOptions = Optional<{
   dataDirectory: string
   /** Another name for `dataDirectory`. */
   data: string
-  /** Whether a new cluster is created if all data directories are empty. Default: true. */
-  bootstrap: boolean
+  /**
+   * When empty instances create a new cluster. `true`, the default: if they can prove that none
+   * exists, or on `klamm cluster init`. A fixed time up to two hours ahead, such as
+   * `'2030-01-31T12:00Z'`: until then, also without that command. `false`: never.
+   */
+  bootstrap: boolean | string
   /** The broker's failure domain (rack). By default, each broker is in a separate zone. */
   zone: string
   /**

@@ -477,6 +477,7 @@ async function membershipOf(
   return new Membership({
     join: settings.join,
     expect: settings.mayBootstrap === false && !restoring ? undefined : settings.expect,
+    bootstrapUntilMs: settings.bootstrapUntilMs,
     ...restoring,
     adviceOnLoss: settings.backup && !restoring ? adviceOnLoss : undefined,
     listen: settings.peers.listen,

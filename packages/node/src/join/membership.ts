@@ -41,6 +41,8 @@ export interface MembershipOptions extends SurveyEnv {
   readonly join: readonly TcpAddress[]
   /** Undefined if this instance must not found a cluster. */
   readonly expect: number | undefined
+  /** The wall time in `bootstrap`, if it has one. */
+  readonly bootstrapUntilMs?: number | undefined
   readonly listen: TcpAddress
   readonly advertised: TcpAddress
   /** Closed by the broker, or by this class if no broker opens. */

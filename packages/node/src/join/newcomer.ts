@@ -14,6 +14,7 @@ import {
 } from '../peers/guest.ts'
 import { readGreeting } from '../peers/handshake.ts'
 import { nextStep, rankOf, surveysNeeded } from './core/formation.ts'
+import { FoundingPermission, type PermissionOptions } from './founding-permission.ts'
 import { ask, type Seen, type SurveyEnv, survey, type Target } from './survey.ts'
 
 /** A broker's place in a cluster. */
@@ -28,11 +29,7 @@ export interface Admission extends Identity {
   readonly controller: MemberReply['controller']
 }
 
-export interface NewcomerOptions extends SurveyEnv {
-  readonly join: readonly TcpAddress[]
-  /** Undefined if this instance must not found a cluster. */
-  readonly expect: number | undefined
-  readonly advertised: TcpAddress
+export interface NewcomerOptions extends SurveyEnv, PermissionOptions {
   readonly random: Random
   /** Set with `backup.restoreIfEmpty`. */
   readonly restore?: ClusterRestore | undefined
@@ -56,9 +53,13 @@ const callers = { forMs: 15_000, most: 1_000 }
  */
 const objectionMs = 1_500
 
+/** In characters. The reply must fit into a first frame. */
+const maxReasonLength = 1_200
+
 export class Newcomer {
   readonly #options: NewcomerOptions
   readonly #news: Notifier
+  readonly #permission: FoundingPermission
   /** By address, with the time of the last call. */
   readonly #callers = new Map<string, { readonly entry: TcpAddress; readonly atMs: number }>()
   #own: NewcomerReply
@@ -69,8 +70,10 @@ export class Newcomer {
   /** Whether the last survey reached a member of a cluster. */
   seesMember = false
 
+  /** Throws ConfigError. */
   constructor(options: NewcomerOptions) {
     this.#options = options
+    this.#permission = new FoundingPermission(options)
     this.#news = new Notifier(options.clock)
     const token = uuidFrom(options.random)
     this.#own = { kind: 'newcomer', token, state: 'empty', rank: rankOf(token, this.#expect, []) }
@@ -99,17 +102,23 @@ export class Newcomer {
   async #attempt(signal: AbortSignal): Promise<Admission | undefined> {
     const seen = await this.#look(signal)
     const expect = this.#expect
-    this.#own = { ...this.#own, rank: rankOf(this.#own.token, expect, seen) }
-    const step = nextStep(this.#own, expect, seen)
+    const { restore } = this.#options
+    const rank = rankOf(this.#own.token, expect, seen, this.#permission.isGiven)
+    this.#own = { ...this.#own, rank }
+    const refusal = this.#permission.refusal(seen)
+    // A restore needs no permission, and only the founder finds out whether there is a point.
+    const step = nextStep(this.#own, expect, seen, restore ? undefined : refusal)
     if (step.kind === 'join') return this.#join(step.via, signal)
-    if (step.kind === 'found') return this.#found(signal)
+    if (step.kind === 'found') return this.#found(refusal, signal)
     const isBereft = this.#met !== undefined && !this.seesMember
     this.reason = isBereft
       ? `waiting for cluster ${this.#met}, which no longer answers; if it is gone for good, ` +
         'restart this instance'
       : step.reason
-    if (this.seesMember && this.#options.restore)
+    if (restore && this.seesMember)
       this.reason += '. The backup is restored only when no instance of that cluster runs'
+    else if (restore && refusal && expect !== undefined)
+      this.reason += `. If the backup is empty, ${refusal}`
     return undefined
   }
 
@@ -123,21 +132,27 @@ export class Newcomer {
   }
 
   async #remainsFounder(signal: AbortSignal): Promise<boolean> {
-    const { advertised, clock, join } = this.#options
+    const { advertised, clock, join, restore } = this.#options
     const endMs = clock.monotonicMs() + (join.length === 0 ? 0 : objectionMs)
     for (let passed = 1; ; passed++) {
       const leftMs = endMs - clock.monotonicMs()
       const seen = await this.#look(signal)
-      if (nextStep(this.#own, this.#expect, seen).kind !== 'found') return false
+      const refusal = restore?.hasPoint ? undefined : this.#permission.refusal(seen)
+      if (nextStep(this.#own, this.#expect, seen, refusal).kind !== 'found') return false
       if (passed < surveysNeeded(addressText(advertised), seen)) continue
       if (leftMs <= 0) return true
       await this.#news.wait(Math.max(1, endMs - clock.monotonicMs()), signal)
     }
   }
 
-  async #found(signal: AbortSignal): Promise<Admission | undefined> {
+  async #found(refusal: string | undefined, signal: AbortSignal): Promise<Admission | undefined> {
     const { random, restore } = this.#options
     if (restore && this.#waitsFor(await restore.obstacleToFounding(signal))) return
+    if (
+      restore?.hasPoint === false &&
+      this.#waitsFor(refusal && `the backup is empty, and ${refusal}`)
+    )
+      return
     this.#become('founding')
     if (!(await this.#remainsFounder(signal))) return
     const lineage = restore
@@ -194,7 +209,10 @@ export class Newcomer {
       const read = (value: unknown) => readGuestRequest(value) ?? readGreeting(value)
       const call = await receiveFirstFrame(stream, read, this.#options.clock)
       this.#remember('wants' in call ? call.from : call.address)
-      if ('wants' in call) stream.write([guestFrame(this.#own)])
+      if ('wants' in call && call.permitsFounding) {
+        this.#permission.give()
+        stream.write([guestFrame({ ...this.#own, reason: this.reason.slice(0, maxReasonLength) })])
+      } else if ('wants' in call) stream.write([guestFrame(this.#own)])
       stream.end()
     } catch {
       // Not an instance, or one that gave up.

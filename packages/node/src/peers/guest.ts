@@ -21,6 +21,8 @@ export interface GuestRequest {
   readonly wants: 'look' | 'admit' | 'client'
   /** The guest's peer address, at which an instance without a cluster calls it back. */
   readonly from?: TcpAddress | undefined
+  /** Set by `klamm cluster init`: for a few seconds, the instance may found a cluster. */
+  readonly permitsFounding?: boolean
 }
 
 /** The reply of an instance whose data directory is empty. */
@@ -32,6 +34,8 @@ export interface NewcomerReply {
   readonly state: 'empty' | 'founding' | 'joining'
   /** The highest rank founds the cluster; 0 never does. */
   readonly rank: number
+  /** What the instance is waiting for. Only in the reply to `permitsFounding`. */
+  readonly reason?: string
 }
 
 export interface MemberReply {
@@ -83,10 +87,14 @@ export function guestFrame(message: GuestRequest | GuestReply): Uint8Array {
 
 /** Returns undefined if `value` is not from a guest. Throws DecodeError if it is malformed. */
 export function readGuestRequest(value: unknown): GuestRequest | undefined {
-  const { klamm, wants, from } = Object(value)
+  const { klamm, wants, from, permitsFounding } = Object(value)
   if (klamm !== format) return undefined
   check(wants === 'look' || wants === 'admit' || wants === 'client')
-  return { wants, from: from === undefined ? undefined : readAddress(from) }
+  return {
+    wants,
+    from: from === undefined ? undefined : readAddress(from),
+    ...(permitsFounding === true && { permitsFounding }),
+  }
 }
 
 function readReply(value: unknown): GuestReply {
@@ -94,10 +102,10 @@ function readReply(value: unknown): GuestReply {
   if (klamm === privateFormat) throw new DecodeError(privateReason)
   check(klamm === format && (kind === 'newcomer' || kind === 'member'))
   if (kind === 'newcomer') {
-    const { token, state, rank } = fields
+    const { token, state, rank, reason } = fields
     check(typeof token === 'string' && isCount(rank))
     check(state === 'empty' || state === 'founding' || state === 'joining')
-    return { kind, token, state, rank }
+    return { kind, token, state, rank, ...(typeof reason === 'string' && { reason }) }
   }
   const { clusterId, brokerId, generation, lineage, controller, assignedId } = fields
   check(isLineage(lineage ?? ''))

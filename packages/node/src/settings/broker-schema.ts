@@ -117,11 +117,16 @@ export const brokerSchema = z.strictObject({
     .optional()
     .describe('The cluster id from `klamm cluster new-id`, the same for all brokers.'),
   bootstrap: z
-    .boolean()
+    .union([z.boolean(), z.string()])
+    .refine(
+      value => typeof value === 'boolean' || isZonedTime(value),
+      'must be true, false, or a time with its zone, such as 2030-01-31T12:00Z',
+    )
     .default(true)
     .describe(
-      'Whether the brokers create a new cluster when all their data directories are empty. Set it ' +
-        'to `false` once the cluster exists.',
+      'When empty instances create a new cluster. `true`: if they can prove that none exists, or ' +
+        'on `klamm cluster init`. A time up to two hours ahead, such as `2030-01-31T12:00Z`: ' +
+        'until then, also without that command. `false`: never.',
     ),
   zone: nonEmpty
     .optional()
@@ -243,4 +248,10 @@ export type BrokerValues = z.infer<typeof brokerSchema>
 export function brokerFileSchema(): z.core.JSONSchema.BaseSchema {
   const backup = backupInFile.optional().describe('Continuous backup: a URL, or these settings.')
   return z.toJSONSchema(brokerSchema.extend({ backup }), { io: 'input' })
+}
+
+/** Without a zone, the instances and the operator could mean different times. */
+function isZonedTime(text: string): boolean {
+  const format = /^\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/
+  return format.test(text) && !Number.isNaN(Date.parse(text))
 }

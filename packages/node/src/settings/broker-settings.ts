@@ -47,6 +47,8 @@ export type PeerCredentials = Pick<CommonSettings['peers'], 'tls' | 'secrets'>
 interface CommonSettings extends Readonly<Tuning> {
   /** Default: true. */
   readonly mayBootstrap?: boolean
+  /** The wall time in `bootstrap`, if it has one. */
+  readonly bootstrapUntilMs?: number
   /** Set by the process that runs a broker with `peers.isPrivate`. */
   readonly privatePort?: PrivatePort | undefined
   /** Default: a zone of its own. */
@@ -117,7 +119,8 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
   const expect = join.length === 0 ? 1 : data.expect
   return {
     ...(isFixed ? { brokerId, clusterId } : { join, expect }),
-    mayBootstrap: data.bootstrap,
+    mayBootstrap: data.bootstrap !== false,
+    ...(typeof data.bootstrap === 'string' && { bootstrapUntilMs: Date.parse(data.bootstrap) }),
     zone: data.zone ?? (isFixed ? `broker-${brokerId}` : undefined),
     dataDirectory: data.dataDirectory,
     listeners,

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { present } from '@klamm/base'
 import { spawn } from '@klamm/base/fixture'
 import { eventually } from '../../../integration/eventually.ts'
+import { inAnHour } from '../../../integration/first-deploy.ts'
 import { record } from '../ledger.ts'
 import type { Project } from './project.ts'
 
@@ -120,6 +121,7 @@ export class Service implements AsyncDisposable {
       HOME: process.env.HOME,
       PORT: `${firstPort + maxMachines + machine}`,
       KLAMM_BROKER_PEERS_LISTEN: addresses[machine],
+      KLAMM_BROKER_BOOTSTRAP: this.#children.length < 3 ? inAnHour() : undefined,
     }
   }
 }

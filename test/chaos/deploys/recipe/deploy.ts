@@ -9,6 +9,7 @@ import { get } from 'node:http'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { inAnHour } from '../../../integration/first-deploy.ts'
 import { freePorts } from '../../../integration/free-ports.ts'
 import { report } from '../platform.ts'
 import { type Build, type Builder, buildNestGateway, buildPlain } from './builds.ts'
@@ -26,18 +27,17 @@ export async function deployRecipe(builder: Builder, directory: string): Promise
   const startMs = performance.now()
   await using service = new Service(build, directory, await freePorts(3 * machines.count))
   const hold = furtherVariable('HOLD_MS')
-  const later = furtherVariable('BOOTSTRAP')
 
   await service.startAlone()
-  const first = await Promise.all(machines.blue.map(machine => service.start(machine, hold)))
+  const first = await service.startFirst(hold)
   await service.startTraffic()
   const blue: Instance[] = []
   for (const [machine, old] of first.entries()) {
     await service.stop([old])
-    if (machine === 0) await service.startBroken(machine, { ...hold, ...later })
-    blue.push(await service.start(machine, { ...hold, ...later }))
+    if (machine === 0) await service.startBroken(machine, hold)
+    blue.push(await service.start(machine, hold))
   }
-  const green = await Promise.all(machines.green.map(machine => service.start(machine, later)))
+  const green = await Promise.all(machines.green.map(machine => service.start(machine)))
   await service.stop(blue)
   for (const machine of machines.blue) rmSync(service.diskOf(machine), { recursive: true })
   await Promise.all(green.map(each => service.passes(each, 'readyz')))
@@ -48,13 +48,12 @@ export async function deployRecipe(builder: Builder, directory: string): Promise
 export async function deployWithoutWorkers(directory: string): Promise<string> {
   const build = await buildPlain(join(directory, 'project'))
   await using service = new Service(build, directory, await freePorts(3 * machines.count))
-  const later = furtherVariable('BOOTSTRAP')
-  const good = await Promise.all(machines.blue.map(machine => service.start(machine, {})))
+  const good = await service.startFirst()
   await service.startTraffic()
   await service.retire(good.shift()!)
-  await service.startBroken(0, later)
-  good.push(await service.start(0, later))
-  await service.startBroken(machines.green[0], later)
+  await service.startBroken(0)
+  good.push(await service.start(0))
+  await service.startBroken(machines.green[0])
   await Promise.all(good.map(each => service.passes(each, 'readyz')))
   return await service.check()
 }
@@ -63,7 +62,7 @@ export async function deployWithoutWorkers(directory: string): Promise<string> {
 export async function stopWithVisitor(directory: string): Promise<string> {
   const build = await buildNestGateway(join(directory, 'project'))
   await using service = new Service(build, directory, await freePorts(3 * machines.count))
-  const [instance] = await Promise.all(machines.blue.map(machine => service.start(machine, {})))
+  const [instance] = await service.startFirst()
   const path = '/socket.io/?EIO=4&transport=polling'
   const { sid } = JSON.parse((await text(await instance!.get(path))).slice(1))
   const session = `${instance!.url}${path}&sid=${sid}`
@@ -85,17 +84,16 @@ export async function deployLimited(cores: number, directory: string): Promise<s
   service.cores = cores
   const timed = <T>(what: string, step: Promise<T>, startMs = performance.now()): Promise<T> =>
     step.finally(() => report(what, startMs))
-  const running = await timed('start', Promise.all(machines.blue.map(i => service.start(i, {}))))
+  const running = await timed('start', service.startFirst())
   await service.startTraffic(300)
   const probes: Promise<boolean>[] = []
   using _timer = setInterval(() => probes.push(service.isAnyReady()), 1_000)
-  const later = furtherVariable('BOOTSTRAP')
   for (const machine of machines.blue) {
     await timed('stop', service.retire(running.shift()!))
-    running.push(await timed('start on a kept disk', service.start(machine, later)))
+    running.push(await timed('start on a kept disk', service.start(machine)))
   }
   for (const machine of machines.green) {
-    await timed('start on a new disk', service.start(machine, later))
+    await timed('start on a new disk', service.start(machine))
     await timed('stop', service.retire(running.shift()!))
   }
   const summary = await service.check()
@@ -139,8 +137,14 @@ class Service implements AsyncDisposable {
     await instance.stop()
   }
 
+  /** The first deploy, as on a platform without a shell. */
+  startFirst(variables: NodeJS.Dict<string> = {}): Promise<Instance[]> {
+    const first = { ...variables, KLAMM_BROKER_BOOTSTRAP: inAnHour() }
+    return Promise.all(machines.blue.map(machine => this.start(machine, first)))
+  }
+
   /** Resolves when the instance is ready. */
-  async start(machine: number, variables: NodeJS.Dict<string>): Promise<Instance> {
+  async start(machine: number, variables: NodeJS.Dict<string> = {}): Promise<Instance> {
     const instance = this.#launch(machine, this.#build.args, variables)
     await this.passes(instance, 'readyz')
     await this.passes(instance, 'startupz')
@@ -149,7 +153,7 @@ class Service implements AsyncDisposable {
   }
 
   /** No probe may let the deploy go on, also once the broker is ready. Resolves at the exit. */
-  async startBroken(machine: number, variables: NodeJS.Dict<string>): Promise<void> {
+  async startBroken(machine: number, variables: NodeJS.Dict<string> = {}): Promise<void> {
     const instance = this.#launch(machine, this.#build.args, { ...variables, BROKEN: 'true' })
     await instance.until('has a ready broker', async () => {
       const isUp = instance.has('copied') && (await this.#probe(instance, 'livez')) === 200

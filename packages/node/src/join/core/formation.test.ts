@@ -1,7 +1,7 @@
 // When an instance with an empty data directory joins, founds or waits.
 
 import { expect, test } from 'vitest'
-import { type NewcomerFacts, nextStep, rankOf, type Sighting } from './formation.ts'
+import { doubtOf, type NewcomerFacts, nextStep, rankOf, type Sighting } from './formation.ts'
 
 const empty = (token: string, rank = 2): NewcomerFacts => {
   return { kind: 'newcomer', token, state: 'empty', rank }
@@ -70,7 +70,7 @@ test('a recovery is advised only from a member that has records', () => {
   expect(Object(twice).reason).toContain('stop the instances at host-3 and')
 })
 
-test('later entries of a list need not be running', () => {
+test('with a permission, later entries of a list need not be running', () => {
   expect(nextStep(empty('a'), 3, seen(...three, refused, refused)).kind).toBe('found')
 })
 
@@ -88,4 +88,18 @@ test('an instance that join names first outranks the others', () => {
 test('joins the newest generation, however many others are empty or silent', () => {
   const sightings = seen(...three, silent, member('x', 0), member('x', 1))
   expect(nextStep(empty('a'), 3, sightings)).toEqual({ kind: 'join', via: [sightings[5]] })
+})
+
+test.each([
+  ['a list of three', 3, false, seen(...three), undefined],
+  ['no join', 0, false, [], undefined],
+  ['one name', 1, true, seen(...three), 'does not list each'],
+  ['a name for each zone', 2, false, seen(...three), 'does not list each'],
+  ['three names, one of two instances', 3, false, seen(...three, empty('d')), 'does not list each'],
+  ['fewer entries than expect', 2, false, seen(empty('a'), empty('b')), 'does not list each'],
+  ['an instance twice', 3, false, seen(empty('a'), empty('a'), empty('b')), 'does not list each'],
+  ['an entry that is down', 4, false, seen(...three, refused), 'no answer from host-3'],
+])('what %s proves', (_name, entries, isPool, sightings, doubt) => {
+  const found = doubtOf({ entries, isPool }, 3, sightings)
+  expect(found).toEqual(doubt && expect.stringContaining(doubt))
 })

@@ -1,9 +1,10 @@
 // Decides what an instance with an empty data directory does: join a cluster, found one, or wait.
 //
-// There must never be two clusters (JOIN-1), so silence never counts as "empty". One instance
-// founds, and it asks everyone twice: first to see that it is the one, and again after it has set
-// its own state to `founding`. Of two instances that both got that far, at least one sees the
-// other's state. See docs/internals/design/scaling.md#founding-a-cluster.
+// There must never be two clusters (JOIN-1), so silence never counts as "empty", and instances
+// that cannot have asked everyone need an operator's permission (JOIN-6). One instance founds, and
+// it asks everyone twice: first to see that it is the one, and again after it has set its own state
+// to `founding`. Of two instances that both got that far, at least one sees the other's state. See
+// docs/internals/design/scaling.md#founding-a-cluster.
 
 export interface NewcomerFacts {
   readonly kind: 'newcomer'
@@ -53,14 +54,19 @@ const maxNamed = 5
 /** A load balancer that picks at random skips an instance throughout with a chance below e^-14. */
 const surveysPerInstance = 14
 
+/** The lowest rank of an instance that has an operator's permission. */
+const permittedRank = 3
+
 /**
  * `expect` is undefined for an instance that must not found a cluster. `sightings` may include the
- * instance itself, and one instance under several addresses.
+ * instance itself, and one instance under several addresses. `refusal` is set if the instance lacks
+ * a permission that it needs, and says how to give it.
  */
 export function nextStep<S extends Sighting>(
   own: NewcomerFacts,
   expect: number | undefined,
   sightings: readonly S[],
+  refusal?: string,
 ): Step<S> {
   const others = new Map<string, NewcomerFacts>()
   for (const { answer } of sightings) {
@@ -96,10 +102,31 @@ export function nextStep<S extends Sighting>(
   if (others.size + 1 < expect) {
     return wait(`${others.size + 1} of the ${expect} instances of a new cluster are running`)
   }
-  const isFounder = [...others.values()].every(
-    other => other.state === 'empty' && outranks(own, other),
-  )
-  return isFounder ? { kind: 'found' } : wait('another instance is forming the cluster')
+  const rivals = [...others.values()]
+  const forming = wait('another instance is forming the cluster')
+  if (refusal !== undefined)
+    return rivals.some(({ rank }) => rank >= permittedRank) ? forming : wait(refusal)
+  const isFounder = rivals.every(other => other.state === 'empty' && outranks(own, other))
+  return isFounder ? { kind: 'found' } : forming
+}
+
+/**
+ * Why a survey does not prove that no cluster exists. Undefined if it does: each of the `entries`
+ * of `join` is one empty instance, and they are enough for a cluster. `isPool` is set if `join` is
+ * one DNS name, which may omit any instance, however many it lists.
+ */
+export function doubtOf(
+  { entries, isPool }: { readonly entries: number; readonly isPool: boolean },
+  expect: number,
+  sightings: readonly Sighting[],
+): string | undefined {
+  if (entries === 0) return undefined
+  const listed = sightings.filter(({ source }) => source !== 'caller')
+  const missing = listed.filter(({ answer }) => 'problem' in answer)
+  if (missing.length > 0) return `there is no answer from ${named(missing)}`
+  const tokens = new Set(listed.map(({ answer }) => 'token' in answer && answer.token))
+  const isList = listed.length === entries && tokens.size === entries && entries >= expect
+  return isList && !isPool ? undefined : 'join does not list each instance'
 }
 
 /**
@@ -117,19 +144,21 @@ export function surveysNeeded(ownAddress: string, sightings: readonly Sighting[]
 }
 
 /**
- * An instance among the first entries of `join` is preferred as the founder, because nobody forms a
- * second cluster while that instance is away.
+ * An operator's permission may reach only one instance, which must then be the founder. Next, one
+ * among the first entries of `join` is preferred, because nobody forms a second cluster while that
+ * instance is away.
  */
 export function rankOf(
   token: string,
   expect: number | undefined,
   sightings: readonly Sighting[],
+  isPermitted = false,
 ): number {
   if (expect === undefined) return 0
   const isListed = sightings.some(
     ({ source, answer }) => source === 'founders' && 'token' in answer && answer.token === token,
   )
-  return isListed ? 2 : 1
+  return (isPermitted ? permittedRank : 1) + (isListed ? 1 : 0)
 }
 
 function joinStep<S extends Sighting>(sightings: readonly S[]): Step<S> {
