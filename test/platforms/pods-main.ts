@@ -71,6 +71,13 @@ writeFileSync(join(root, 'etc/hosts'), `127.0.0.1 localhost\n${hosts.join('')}`)
 writeFileSync(join(root, 'etc/host.conf'), 'multi on\n')
 
 const pods = new Map(ids.map(id => [id, start(id, container.command)]))
+// As `kubectl exec` would. It fails until the pods listen.
+for (let attempt = 1; ; attempt++) {
+  const [code] = await once(start(1, ['klamm', 'cluster', 'init', '--timeout', '60']), 'exit')
+  if (code === 0) break
+  assert.ok(attempt < 30, 'klamm cluster init keeps failing')
+  await nodeClock.sleep(1_000)
+}
 await Promise.all([...pods].map(([id, pod]) => passProbes(id, pod)))
 await stop(pods.get(3) as ChildProcess)
 await passProbes(3, start(3, image.command))
