@@ -46,6 +46,7 @@ const bannedGlobals: readonly Rule[] = [
   banned('new Date(', 'Clock.wallMs', [
     'packages/broker/src/backup/core/time-text.ts',
     'packages/broker/src/restore/core/choice.ts',
+    'packages/node/src/join/founding-permission.ts',
     'packages/node/src/security/tls/expiry.ts',
     'test/simulation/queue/define/define-features.test.ts',
     'test/simulation/queue/working/retry-after.test.ts',
