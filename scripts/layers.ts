@@ -148,7 +148,7 @@ const nodeImporters: readonly Permission[] = [
   },
   {
     files: [
-      'packages/node/src/{config/listeners,join/own-address}.ts',
+      'packages/node/src/{config/listeners,join/own-address,join/founding-permission}.ts',
       'packages/node/src/security/{oauth-validation/{jwks,verify-token},iam/keys-file,tls/*}.ts',
     ],
     why: 'addresses, file URLs, keys and certificates',
