@@ -1,85 +1,27 @@
 // Migrates a queue that is a share group to a job store, in virtual time (invariant JOB-9).
 
-import { Kafka, type Queue, UnrecoverableError } from '@klamm/client'
+import type { Queue } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
 import { expect, onTestFinished, test } from 'vitest'
-import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { Leaders } from '../../../packages/client/src/queue/store/leaders.ts'
 import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
 import { readQueueWarnings } from '../../../packages/inspect/src/health/queues.ts'
 import { method, together } from '../mutations/patching.ts'
 import { listAll } from '../queue/world.ts'
-import { createShareQueue, type ShareJob, ShareQueue } from '../share/share-queue.ts'
-import { StoreCluster } from './store-cluster.ts'
-
-/** More than one request imports. */
-const many = 130
-
-async function start(brokers: number, delay = 600_000) {
-  const site = await StoreCluster.start({ brokers })
-  const backoff = { type: 'fixed', delay, jitter: 0 } as const
-  const settings = { priorities: true, partitions: 2, backoff, replicationFactor: brokers }
-  await site.settle(createShareQueue(site.kafka, 'mail', settings))
-  return { site, old: new ShareQueue(site.kafka, 'mail') }
-}
-
-function handler({ name, id, attemptsMade }: ShareJob<unknown>): unknown {
-  if (name === 'dead') throw new UnrecoverableError('never')
-  if (name.startsWith('retry') && attemptsMade === 0) throw new Error('later')
-  return name === 'silent' ? undefined : { of: id }
-}
-
-/** A queue with jobs in every state. */
-async function filled(brokers: number) {
-  const { site, old } = await start(brokers)
-  const add = (name: string, opts = {}) => site.settle(old.add(name, { name }, opts))
-  const bulk = (name: string) =>
-    site.settle(old.addBulk(Array.from({ length: many }, () => ({ name, data: {} }))))
-  for (const priority of ['normal', 'high']) await add(`retry-${priority}`, { priority })
-  for (const name of ['dead', 'done']) await bulk(name)
-  await add('silent', { priority: 'low' })
-  await add('unique', { jobId: 'unique' })
-  let runs = 0
-  const worker = old.worker(
-    job => {
-      runs += 1
-      return handler(job)
-    },
-    { concurrency: 50 },
-  )
-  await site.until(() => runs === 2 * many + 4)
-  await site.runFor(2_000)
-  await site.settle(worker.close())
-  await site.settle(old.removeDeadLetters(0, 5))
-  for (const priority of ['low', 'normal', 'high']) await add(priority, { priority })
-  await add('delayed', { delay: 500_000 })
-  await site.settle(old.cancel((await add('cancelled')).id))
-  await site.settle(old.cancel((await add('removed', { delay: 500_000 })).id))
-  await site.settle(old.upsertJobScheduler('yearly', { pattern: '0 0 29 2 *' }, { data: {} }))
-  return site
-}
+import {
+  demandAllJobs,
+  filled,
+  handler,
+  killedAt,
+  many,
+  openIn,
+  start,
+  watchPhases,
+} from './migration.ts'
+import type { StoreCluster } from './store-cluster.ts'
 
 async function expectWhole(site: StoreCluster, queue: Queue): Promise<void> {
-  const all = await site.settle(listAll(queue))
-  const tally: Record<string, number> = {}
-  for (const { state, name, priority, attemptsMade, result, id } of all) {
-    const hasResult = (result as { of?: string } | undefined)?.of === id
-    const what = state === 'completed' ? `${hasResult}` : `${name} ${priority} ${attemptsMade}`
-    tally[`${state} ${what}`] = (tally[`${state} ${what}`] ?? 0) + 1
-  }
-  expect(tally).toEqual({
-    'waiting high high 0': 1,
-    'waiting normal normal 0': 1,
-    'waiting low low 0': 1,
-    'delayed delayed normal 0': 1,
-    'delayed retry-high high 1': 1,
-    'delayed retry-normal normal 1': 1,
-    'cancelled cancelled normal 0': 1,
-    'cancelled  normal 0': 1,
-    'dead dead normal 1': many - 5,
-    'completed true': many + 1,
-    'completed false': 1,
-  })
+  const all = await demandAllJobs(site, queue)
   expect(all.find(({ state }) => state === 'dead')?.error).toContain('never')
   expect(await site.settle(queue.waitUntilFinished('unique'))).toEqual({ of: 'unique' })
   expect((await site.settle(queue.add('unique', {}, { jobId: 'unique' }))).duplicate).toBe(true)
@@ -94,34 +36,6 @@ async function warningsOf(site: StoreCluster): Promise<string> {
   return warnings.join()
 }
 
-function openIn(site: StoreCluster, node: string): Promise<Queue> {
-  const brokers = site.cluster.brokerIds.map(id => `broker-${id}:9092`)
-  return new Kafka({ brokers, env: site.world.node(node).start() }).queue('mail')
-}
-
-/** Counts the commits of leaders by the step of their migration, and the operations of clients. */
-function watchPhases(): Map<string, number> {
-  const counts = new Map<string, number>()
-  const count = (name = ''): void => void counts.set(name, (counts.get(name) ?? 0) + 1)
-  const undo = together(
-    method(StoreLeader.prototype, 'change', original => {
-      return function <T>(this: StoreLeader, work: (store: StoreLeader['store']) => T) {
-        const result = original.call(this, work) as T
-        count(this.store.meta.upgrade)
-        return result
-      }
-    }),
-    method(Operations.prototype, 'run', original => {
-      return function (this: Operations, partition, operation) {
-        count(operation.op)
-        return original.call(this, partition, operation)
-      }
-    }),
-  )
-  onTestFinished(undo)
-  return counts
-}
-
 const phases = [
   ['state', 1],
   ['jobs', 1],
@@ -133,12 +47,7 @@ const phases = [
 test.each(phases)(
   'the next opening finishes a migration whose client died at %s',
   async (phase, n) => {
-    const site = await filled(1)
-    const counts = watchPhases()
-    openIn(site, 'first').catch(() => {})
-    await site.until(() => (counts.get(phase) ?? 0) >= n)
-    site.world.node('first').crash('process')
-    await site.runFor(10_000)
+    const site = await killedAt(phase, n)
     if (phase !== 'endMigration')
       expect(await warningsOf(site)).toContain('migration is unfinished')
     await expectWhole(site, await site.settle(openIn(site, 'second')))
@@ -149,7 +58,7 @@ test.each(phases)(
   'a migration by two processes outlasts the death of a leader at %s',
   async (phase, n) => {
     const site = await filled(3)
-    const counts = watchPhases()
+    using counts = watchPhases()
     const openings = ['first', 'second'].map(node => openIn(site, node))
     await site.until(() => (counts.get(phase) ?? 0) >= n)
     const { brokerId } = site.leader(phase === 'jobs' ? 'mail.high' : 'mail')!
@@ -167,7 +76,7 @@ test('a finished migration is not repeated, so removed jobs stay removed', async
   const site = await filled(1)
   const queue = await site.settle(openIn(site, 'first'))
   await site.settle(queue.drain({ states: ['completed', 'dead'] }))
-  const counts = watchPhases()
+  using counts = watchPhases()
   await site.settle((await site.settle(openIn(site, 'second'))).upgrade())
   expect(counts.get('importDead') ?? counts.get('importEnded')).toBeUndefined()
   const late = { op: 'importEnded', id: 'late', state: 'completed', at: 1 } as const

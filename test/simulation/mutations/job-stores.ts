@@ -2,6 +2,7 @@
 // checker of the given invariant fails.
 
 import type { JobOperation, JobStep } from '@klamm/protocol/jobs'
+import { otherTopics } from '../../../packages/broker/src/jobs/forwarding/core/other-topics.ts'
 import { klammQueue } from '../../../packages/broker/src/jobs/rules/klamm-queue.ts'
 import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
 import { Reclaimer } from '../../../packages/broker/src/jobs/serving/reclaimer.ts'
@@ -12,6 +13,7 @@ import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
 import { digits, quoted } from '../../../packages/broker/src/jobs/table/core/key-parts.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
+import { migrateAfterKill } from '../jobs/migration.ts'
 import { migrateUnderLoad } from '../jobs/migration-load.ts'
 import { simulateNames } from '../jobs/names.ts'
 import { scenarioOf } from '../jobs/scenario.ts'
@@ -46,13 +48,18 @@ function sending(change: (operation: JobOperation) => JobOperation): () => Undo 
     })
 }
 
-function upgradeBug(name: string, what: string, apply: () => Undo): Mutation {
+function migrationBug(
+  name: string,
+  what: string,
+  migrate: (seed: number) => Promise<void>,
+  apply: () => Undo,
+): Mutation {
   const hunt = (seed: number): Promise<Error | undefined> =>
-    migrateUnderLoad(seed).then(
+    migrate(seed).then(
       () => undefined,
       (error: unknown) => (error instanceof Violation ? error : undefined),
     )
-  return { name: `job-upgrade-${name}`, what, apply, hunt }
+  return { name: `job-migration-${name}`, what, apply, hunt }
 }
 
 /** The leader does not find the rows whose keys match. */
@@ -266,12 +273,16 @@ export const jobStoreMutations: readonly Mutation[] = [
     'a job stays where a client with an old partition count has sent it',
     keepingArrivals,
   ),
-  upgradeBug('revives-jobs', 'the jobs that finished behind an unfinished one run again', () =>
-    method(Rows.prototype, 'write', original => {
-      return function (key, value) {
-        return key[0] === kinds.shared ? 0 : original.call(this, key, value)
-      }
-    }),
+  migrationBug(
+    'revives-jobs',
+    'the jobs that finished behind an unfinished one run again',
+    migrateUnderLoad,
+    () =>
+      method(Rows.prototype, 'write', original => {
+        return function (key, value) {
+          return key[0] === kinds.shared ? 0 : original.call(this, key, value)
+        }
+      }),
   ),
   bug('JOB-23', 'change-ignores-the-count', 'a change reaches jobs that came after the count', () =>
     method(klammQueue, 'apply', () => (_store, operation) => {
@@ -279,12 +290,32 @@ export const jobStoreMutations: readonly Mutation[] = [
       return undefined
     }),
   ),
-  upgradeBug(
+  migrationBug(
     'skips-the-backlog',
-    'the records from before the upgrade do not become jobs',
+    'the records from before the migration do not become jobs',
+    migrateUnderLoad,
     beforeWork(({ meta }) => {
       if (meta.upgrade === 'jobs')
         meta.intakeOffset = Math.max(meta.intakeOffset, meta.completeFrom)
     }),
+  ),
+  migrationBug(
+    'repeats-dead-letters',
+    'the dead letters that a killed process has imported are imported again',
+    () => migrateAfterKill('importDead', 110),
+    overlooking(new RegExp(`^${kinds.importedPosition}`)),
+  ),
+  migrationBug(
+    'ends-early',
+    'a migration counts as finished from its first import, so that no opening resumes it',
+    () => migrateAfterKill('importDead', 110),
+    () =>
+      method(
+        otherTopics.migration,
+        'isMigrated',
+        () =>
+          ({ rows }) =>
+            rows.first(kinds.importedPosition) !== undefined,
+      ),
   ),
 ]
