@@ -18,7 +18,7 @@ import {
   start,
   watchPhases,
 } from './migration.ts'
-import type { StoreCluster } from './store-cluster.ts'
+import { StoreCluster } from './store-cluster.ts'
 
 async function expectWhole(site: StoreCluster, queue: Queue): Promise<void> {
   const all = await demandAllJobs(site, queue)
@@ -129,6 +129,27 @@ test('a result does not hide a later job with its id, in any partition', async (
   await produce('again')
   const jobs = await site.settle(listAll(await site.settle(site.kafka.queue('mail'))))
   expect(jobs.map(({ name, state }) => `${name} ${state}`)).toEqual(ids.map(() => 'again waiting'))
+})
+
+test('a topic that a share group has consumed is taken over by one opening', async () => {
+  const site = await StoreCluster.start({ brokers: 1 })
+  await site.settle(site.admin.createTopics({ topics: [{ topic: 'mail' }] }))
+  const send = (value: string) =>
+    site.settle(site.kafka.producer().send({ topic: 'mail', messages: [{ value }] }))
+  const consumer = site.kafka.shareConsumer({ groupId: 'mail', topics: ['mail'] })
+  let isConsumed = false
+  const eachMessage = (): void => {
+    isConsumed = true
+  }
+  void consumer.run({ eachMessage })
+  await site.runFor(10_000)
+  await send('1')
+  await site.until(() => isConsumed)
+  await site.settle(consumer.close())
+  await send('2')
+  const queue = await site.settle(site.kafka.queue('mail'))
+  expect(await site.settle(listAll(queue))).toMatchObject([{ state: 'waiting', data: 2 }])
+  expect(await warningsOf(site)).not.toContain('migrat')
 })
 
 test('tools refuse a queue that is not migrated, and leave it as it is', async () => {

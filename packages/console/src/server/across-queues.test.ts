@@ -30,6 +30,10 @@ beforeAll(async () => {
   await mail.worker({ kept: () => 'ran' })
   await (await client.queue('mail')).add('gone', 1, { jobId: 'left' })
   await vi.waitUntil(async () => (await mail.getSummary()).unhandled, { timeout: 60_000 })
+  // A queue that is not migrated cannot be searched.
+  const unmigrated = { topic: 'shared', configs: { 'klamm.queue.group': 'shared' } }
+  const others = ['dlq.shared', 'shared.job-events'].map(topic => ({ topic }))
+  await client.admin().createTopics({ topics: [unmigrated, ...others] })
   browser = await testConsole({ cluster })
 })
 
@@ -42,6 +46,7 @@ test('failing queues come first, with their throughput, if the request asks for 
   const some = expect.toSatisfy(rate => rate > 0)
   expect((await browser.get('/queues', { sort: 'attention' })).items).toMatchObject([
     { name: 'dying', failures: 'dying', throughput: { completed: 0, failed: some } },
+    { name: 'shared' },
     { name: 'mail', stuck: { label: 'no handler' } },
     { name: 'busy', throughput: { completed: some, failed: 0 } },
     { name: 'old', throughput: null },
@@ -62,8 +67,8 @@ test('a job is found in each queue that has its id, and unsearched queues are na
       { queue: 'busy', name: 'busy job', state: 'completed' },
       { queue: 'dying', state: 'dead' },
     ],
-    queues: 4,
-    problems: [{ queue: 'old' }],
+    queues: 5,
+    problems: [{ queue: 'shared' }],
     cursor: null,
   })
   expect((await browser.get('/jobs', { id: jobId, cursor: 'busy' })).items).toMatchObject([

@@ -101,7 +101,7 @@ function applyRecord(store: Store, job: Job, record: ProducedRecordFields): void
 /** Returns true if the job has to go to another partition, or to wait for a check of ids. */
 function postIfUnplaced(store: Store, arrival: Arrival): boolean {
   const { partitionCount } = store.rules
-  // During an upgrade, no partition takes messages.
+  // During a migration, no partition takes messages.
   if (partitionCount === 1 || store.meta.upgrade !== undefined) return false
   const { id, dedup, rules } = arrival.job
   const name = rules?.group ?? (dedup === undefined ? undefined : id)

@@ -49,9 +49,9 @@ export interface ScheduledItem {
   readonly isIdUsed?: boolean
   /** For how long its key is reserved. */
   readonly windowMs?: number | undefined
-  /** A client of 0.4.0 has begun to copy the job into the store, with this token. */
+  /** From a stored `klamm.adoption`: a client has begun to copy the job, with this token. */
   readonly token?: string | undefined
-  /** Of the last attempt, for a retry from before the upgrade of the queue. */
+  /** Of the last attempt, for a retry from before the migration of the queue. */
   readonly error?: string | undefined
 }
 
@@ -122,7 +122,7 @@ function reserveKey(store: Store, item: ScheduledItem, job: Job | undefined, run
   else writeFact(store, 'window', key, true, Math.max(sinceMs + windowMs, runAt))
 }
 
-/** A job that has taken the id while the record waited, above all before the upgrade. */
+/** A job that has taken the id while the record waited, above all before a migration. */
 function laterJob(store: Store, { produced, earlier, key, ageMs = 0 }: ScheduledItem) {
   if (earlier === undefined || produced?.job.id !== key) return undefined
   const job = findJob(store, key)
@@ -136,7 +136,7 @@ function endEarlier(store: Store, { key, earlier, produced }: ScheduledItem): vo
   const [id, number] = readFact(store, 'scheduled', key) ?? []
   if (id === undefined) return
   deleteFact(store, 'scheduled', key)
-  // Not a later job with the id: a client of 0.3.0 adds a copy before it sends the tombstone.
+  // Not a later job with the id, which a client may have added before it sent the tombstone.
   const job = unfinishedJobs(store, id).find(each => each.number === (number || each.number))
   if (job === undefined || earlier === 'kept') return
   if (earlier === 'cancelled') cancelJob(store, job)

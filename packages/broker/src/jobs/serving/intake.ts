@@ -42,7 +42,7 @@ export function takeIn(store: Store, partition: Partition): boolean {
   return true
 }
 
-/** Reads the log again from `offset`, for the records from before an upgrade. */
+/** Reads the log again from `offset`, for the records from before a migration. */
 export function restartIntake({ meta }: Store, offset: number): void {
   meta.intakeOffset = offset
 }

@@ -157,7 +157,7 @@ export class StoreLeader {
     return this.takesForwarded && this.store.meta.upgrade === undefined
   }
 
-  /** Like `isReady`, for the records that an upgrade waits for. */
+  /** Like `isReady`, for the records that a migration waits for. */
   get takesForwarded(): boolean {
     return this.store.meta.repair === undefined && !this.#options.table.isFull
   }

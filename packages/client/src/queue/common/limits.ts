@@ -129,7 +129,7 @@ export const deliveryMs = 120_000
  */
 export const maxPendingLength = 256 * 1024 * 1024
 
-/** How long the leader of a queue that was just upgraded may not know that yet. */
+/** How long the leader of a queue that was just migrated may not know that yet. */
 export const upgradeLagMs = 10_000
 
 /** The requests to each partition for one page of a listing, which bounds the work of a filter. */

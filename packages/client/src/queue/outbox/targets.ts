@@ -47,7 +47,7 @@ export class Targets {
         throw result.reason
       })
     } catch (error) {
-      // The queue may have been deleted, or be upgraded before the next attempt.
+      // The queue may have been deleted, or be migrated before the next attempt.
       this.#open.delete(name)
       await queue.close()
       throw error

@@ -150,6 +150,7 @@ export async function setUp(
   if (!isKlamm) return { order }
   // Another process may have created the topic first.
   if (isNew) await requireStore(context, undefined, options)
+  if (takeover.hasWorked) await unlessAborted(resumeMigration(context), signal)
   await setRetention(context, direct, configs.normal)
   await core.metadata.topic(topics.normal, { signal })
   const opening = { stored, usesRule, asked, problems, order }

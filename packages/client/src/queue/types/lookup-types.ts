@@ -281,7 +281,7 @@ export interface QueueSummary {
   readonly heldAfterCrash?:
     | readonly { readonly id: string; readonly name: string; readonly until: number }[]
     | undefined
-  /** Since the queue was created or upgraded. `failed` counts attempts. */
+  /** Since the queue was created or migrated. `failed` counts attempts. */
   readonly totals: Readonly<Record<'added' | 'completed' | 'failed' | 'dead', number>>
   readonly lastError: { readonly at: number; readonly error: string } | undefined
   /** The number of keys with state. Missing if the queue keeps no state. */

@@ -98,7 +98,7 @@ export function applyForwarded(store: Store, source: string, message: Forwarded)
   if (stored === undefined && state !== undefined) adoptShareState(store, source, state)
   // No record becomes a job before the store has all cancellations. The sender tries again.
   const isEarly = store.meta.upgrade === 'state' && items.some(({ is }) => is === 'job')
-  // Nor do the jobs of `Q.later` overtake those that have left it before the upgrade.
+  // Nor do the jobs of `Q.later` overtake those that have left it before the migration.
   const mustWait = items[0]?.is === 'scheduled' && store.meta.upgrade !== undefined
   if (!isEarly && !mustWait) {
     for (const item of items) if (item.offset >= position) applyItem(store, source, item)
@@ -119,7 +119,7 @@ function applyItem(store: Store, source: string, item: ForwardedItem): void {
   else report(store, item)
 }
 
-/** A store owns the windows, and needs only those from before the upgrade of its queue. */
+/** A store owns the windows, and needs only those from before the migration of its queue. */
 function copyWindow(store: Store, id: string, untilMs: number): void {
   if (store.meta.upgrade === undefined) return
   writeFact(store, 'window', id, true, untilMs)
