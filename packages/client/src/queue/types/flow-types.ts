@@ -82,7 +82,7 @@ export interface StepOptions<T = unknown> {
   readonly undoOnError?: boolean | undefined
 }
 
-/** The argument of a step's function, with `defaults: '0.7'` or if the step has options. */
+/** The argument of a step's function. */
 export interface StepContext {
   /** Aborts at the step's timeout, and when the job's attempt is aborted. */
   readonly signal: AbortSignal
