@@ -111,7 +111,7 @@ export function watchPhases(): Map<string, number> & Disposable {
   return Object.assign(counts, { [Symbol.dispose]: undo })
 }
 
-/** Kills the process that migrates a `filled` queue, at the `n`th commit or operation of a phase. */
+/** Kills the process that migrates a `filled` queue, at the `n`th change of a phase. */
 export async function killedAt(phase: string, n: number): Promise<StoreCluster> {
   const site = await filled(1)
   using counts = watchPhases()

@@ -27,7 +27,7 @@ test('while the outbox waits for the commit of a dead letter', async () => {
   expect(await msToStop(site, brokerId)).toBeLessThan(5_000)
 })
 
-test('while a topic for old clients is forwarded to a store on the same broker', async () => {
+test('while another topic of the queue is forwarded to a store on the same broker', async () => {
   const site = await StoreCluster.start({ brokers: 3 })
   const { brokerId } = site.leader()!
   const replicas = [brokerId, ...site.cluster.brokerIds.filter(id => id !== brokerId)]
