@@ -1,12 +1,12 @@
-// The project of a reader of release 0.6.0's README, which must go on working: today's tarball,
-// that README's program and variables, and an application that writes to the ledger.
+// A small service without a framework: today's tarball, the variables of an instance, and an
+// application that writes to the ledger.
 
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { installedApplication, tool } from '../../../integration/package/installed.ts'
 
 export interface ProjectOptions {
-  /** Only the variables, and a plain server: no readiness check, and no shutdown. */
+  /** Only the variables and `defaultBroker()`: no readiness check, and no `closeOnSignal`. */
   readonly omitsProgram?: boolean
   readonly usesTurborepo?: boolean
 }
@@ -41,7 +41,9 @@ const variables = {
 const passThroughEnv = '"passThroughEnv": ["NODE_ENV", "PORT", "KLAMM_*"]'
 
 const plainServer = `import { createServer } from 'node:http'
+import { defaultBroker } from 'klamm'
 import { app } from './app.js'
+await defaultBroker()
 createServer(app).listen(process.env.PORT)`
 
 /** An API uses a queue only in requests. The jobs of `backlog` wait until after the deploy. */

@@ -109,13 +109,13 @@ export class Service implements AsyncDisposable {
     const { project, firstPort } = this.#options
     const addresses = Array.from({ length: maxMachines }, (_, i) => `127.0.0.1:${firstPort + i}`)
     const own: NodeJS.Dict<string> = {
-      KLAMM_BROKER_DATA_DIRECTORY: dataDirectory,
+      KLAMM_BROKER_DATA_DIRECTORY: dataDirectory || undefined,
       KLAMM_BROKER_JOIN: addresses.join(),
       KLAMM_BROKER_PEERS_SECRET: this.#secret,
     }
-    const stated = Object.entries(project.variables).map(([key, value]) => [key, own[key] ?? value])
     return {
-      ...Object.fromEntries(stated),
+      ...project.variables,
+      ...own,
       PATH: process.env.PATH,
       HOME: process.env.HOME,
       PORT: `${firstPort + maxMachines + machine}`,
