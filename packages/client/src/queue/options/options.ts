@@ -21,6 +21,7 @@ import type {
   RepeatOptions,
   WaitOptions,
 } from '../types/types.ts'
+import { idleWorkerOptionNames } from './replay-options.ts'
 import { sendTimeoutOf } from './send-timeout.ts'
 import { checkBackoff, checkSettings, settingNames } from './settings.ts'
 
@@ -86,6 +87,9 @@ const advice: ReadonlyMap<string, string> = new Map([
   }),
 ])
 
+/** Where these are known, they have no effect, so no message offers them. */
+const idleOptionNames = ['defaults', 'replay', ...idleWorkerOptionNames]
+
 /** Throws unless `options` is an object whose defined properties are all in `known`. */
 export function checkNames(
   where: string,
@@ -99,7 +103,8 @@ export function checkNames(
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue
     const isAdviceUseful = advises && !known.includes(`${name}Ms`) && advice.has(name)
-    const hint = isAdviceUseful ? advice.get(name) : `the options are ${known.join(', ')}`
+    const listed = known.filter(each => !idleOptionNames.includes(each)).join(', ')
+    const hint = isAdviceUseful ? advice.get(name) : `the options are ${listed}`
     throw invalid(`${name} is not an option of ${where}; ${hint}`)
   }
 }
