@@ -125,7 +125,7 @@ class Position {
     if (this.cursor !== undefined) this.#usesAccept = !this.#usesAccept
   }
 
-  /** Call for each event. A server before 0.6.0 ignores `after`, and sends all values again. */
+  /** Call for each event. A server that does not get `Accept` sends all values again. */
   isRestart(type: string): boolean {
     const isRestart = this.#isUnconfirmed && type !== 'resumed'
     this.#isUnconfirmed = false

@@ -24,11 +24,11 @@ export interface Declarer {
   readonly since: number
   /** A hash of its definition. Missing for `kafka.queue`, which sends no heartbeats. */
   readonly build?: string | undefined
-  /** From `klamm.version` 8, if the process has a worker: its start, in place of `since`. */
+  /** If the process has a worker: its start, in place of `since`. */
   readonly workerSince?: number | undefined
   /**
-   * Whether only a process with a worker may replace this. Clients of 0.6.0 do not know that, so
-   * `since` is then the time of the declaration, to which those that already run give way.
+   * Whether only a process with a worker may replace this. `since` is then the time of the
+   * declaration, and `workerSince` has the start.
    */
   readonly isOwner?: boolean | undefined
 }

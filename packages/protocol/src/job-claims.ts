@@ -69,7 +69,6 @@ export type JobOutcome = { readonly claim: Claim } & (
       /**
        * Why no worker with this `build` can run the job: it has no `handler` for its name. The
        * job waits for another build, and `delayMs` applies only if the store cannot record that.
-       * Needs `klamm.version` 7.
        */
       readonly lacks?: 'handler' | undefined
       /** Like `lacks`, but the job waits for another worker of any build. Needs `since`. */
@@ -97,12 +96,12 @@ export interface ClaimJobsBody {
   readonly version?: number | undefined
   /**
    * A 32-bit hash of all that decides which jobs it declines with `lacks`. It gets no job that a
-   * worker with the same hash has declined. Needs `klamm.version` 7.
+   * worker with the same hash has declined.
    */
   readonly build?: number | undefined
   /**
    * When the worker started, in µs, which also tells it from the others. Only a worker that sends
-   * it gets marked jobs. Needs `klamm.version` 7.
+   * it gets marked jobs.
    */
   readonly since?: number | undefined
   /** Repeating an outcome is safe. */
@@ -117,7 +116,7 @@ export interface ClaimJobsBody {
    */
   readonly waitMs?: number | undefined
   /**
-   * How long completions may wait for another commit of the broker. Needs `klamm.version` 7.
+   * How long completions may wait for another commit of the broker.
    * Without it, they may wait `waitMs` for a commit of their partition, if its jobs overlap.
    */
   readonly outcomeWaitMs?: number | undefined
@@ -132,7 +131,7 @@ export interface ClaimJobsBody {
    * `followers`, which may exceed the capacity.
    */
   readonly followers?: number | undefined
-  /** Whether it knows `ClaimedJob.undo` and `stopping`. Needs `klamm.version` 6. */
+  /** Whether it knows `ClaimedJob.undo` and `stopping`. */
   readonly canUndo?: boolean | undefined
   /** Whether the worker wants `skipped`. */
   readonly wantsSkipped?: boolean | undefined

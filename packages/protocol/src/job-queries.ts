@@ -260,7 +260,7 @@ export interface JobQueries {
   /**
    * For each id, what has reserved it: a record of `Q.later`, or a job that came in another way.
    * `waiting`: nothing has, but a job of `Q.later` is not due yet. `used`: neither, but the id's
-   * latest job is here. Needs `klamm.version` 7.
+   * latest job is here.
    */
   holders: [
     { readonly ids: readonly string[] },
@@ -274,12 +274,12 @@ export interface JobQueries {
   retriesReported: [Record<never, never>, boolean]
   /** Sent to every broker, which takes erased jobs out of its logs and files. */
   purge: [PurgeRequest, PurgeProgress]
-  /** From `klamm.version` 7, once all brokers have purged. Null except on the controller. */
+  /** Once all brokers have purged. Null except on the controller. */
   purged: [PurgeRequest, RecordedPurge | null]
   /** Sent to any broker, which sends `messages` to all stores. */
   links: [Record<never, never>, QueueLinks]
   messages: [{ readonly to: string }, StoreMessages]
-  /** From `klamm.version` 7: the jobs that have got data from erased ones. */
+  /** The jobs that have got data from erased ones. */
   related: [RelatedRequest, RelatedPage]
   /** Whether the partition has had the operation `endMigration`. */
   migrated: [Record<never, never>, boolean]
@@ -299,7 +299,7 @@ export interface JobQueries {
   ]
   /**
    * Counts some of the selected jobs. Repeat with the returned `mark` and `cursor` while there is a
-   * cursor, and add up the results. Needs `klamm.version` 5, as does the operation `change`.
+   * cursor, and add up the results.
    */
   count: [
     {
@@ -329,7 +329,7 @@ export interface JobQueries {
     Page<DescribedGroup & { readonly cursor: string }>,
   ]
   schedulers: [PageQuery, Page<DescribedScheduler>]
-  /** With `build`, it is also a heartbeat. Needs `klamm.version` 7. */
+  /** With `build`, it is also a heartbeat. */
   declarations: [
     { readonly build?: string | undefined; readonly ids?: readonly string[] | undefined },
     Declarations,

@@ -13,7 +13,7 @@ async function hunt(seed: number): Promise<Error | undefined> {
 export const crashingJobMutations: readonly Mutation[] = [
   {
     name: 'job-kills-a-second-instance',
-    what: 'a store does not know which workers share a process with a broker (Klamm 0.4.0)',
+    what: 'a store does not know which workers share a process with a broker',
     hunt,
     apply: () =>
       method(Workers.prototype, 'open', original => {
@@ -24,7 +24,7 @@ export const crashingJobMutations: readonly Mutation[] = [
   },
   {
     name: 'job-keeps-lock-of-ended-process',
-    what: 'a new leader keeps the full lock of an instance that has restarted (Klamm 0.7.0)',
+    what: 'a new leader keeps the full lock of an instance that has restarted',
     hunt: seed =>
       simulateRestarts(seed, 1).then(
         () => undefined,

@@ -47,10 +47,10 @@ export const jobReclaimingMutations: readonly Mutation[] = [
       }
     }),
   ),
-  bug('JOB-27', 'copies-history', 'all that is live is copied, as in 0.4.0', () =>
+  bug('JOB-27', 'copies-history', 'all that is live is copied', () =>
     method(ReclaimPolicy.prototype, 'methodFor', () => () => 'rewrite'),
   ),
-  bug('JOB-28', 'ignores-retention', 'the retention keeps nothing, as in 0.4.0', () =>
+  bug('JOB-28', 'ignores-retention', 'the retention keeps nothing', () =>
     method(ReaderRetention.prototype, 'retainedFrom', () => () => Number.POSITIVE_INFINITY),
   ),
 ]

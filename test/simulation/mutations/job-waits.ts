@@ -13,7 +13,7 @@ async function hunt(seed: number): Promise<Error | undefined> {
 export const jobWaitMutations: readonly Mutation[] = [
   {
     name: 'job-wait-loses-events-of-a-replaced-request',
-    what: 'the events in the response to a request that a later one has replaced are lost (Klamm 0.3.0)',
+    what: 'the events in the response to a request that a later one has replaced are lost',
     hunt,
     apply() {
       const latest = new Map<string, object>()

@@ -166,7 +166,7 @@ export interface StorageEngine {
   markForeignBytes?(name: string): void
   /**
    * Lets the engine put a journal in front of append-only stores, which makes small commits
-   * cheaper. Releases up to 0.2.0 must not open the directory afterwards.
+   * cheaper. Only a release that reads journals may open the directory afterwards.
    */
   allowJournal?(): void
   /** Free space on the device that is available to this process. Cheap enough to call often. */

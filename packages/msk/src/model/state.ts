@@ -7,8 +7,7 @@ import { badRequest, notFound, quoted } from '../errors.ts'
 import { rebalancing, settingsSchema } from './settings.ts'
 
 /**
- * The latest format. A file is written in format 1 unless it needs format 2 (see `formatFor`), so
- * that release 0.2.0 can still open it.
+ * The latest format. A file is written in the lowest one that it needs; see `formatFor`.
  */
 export const formatVersion = 3
 
