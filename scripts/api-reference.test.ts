@@ -87,10 +87,13 @@ test('there is no other page; `-u` removes them', () => {
 
 test('only names that a release has published are @internal, and they stay declared', () => {
   const emitted = textsOf('emitted/**/*.d.ts')
-  const internal = emitted.matchAll(/@internal\b[\s\S]*?\*\/\s*(?:export \w+ |get )?\[?(\w+)/g)
+  const internal = emitted.matchAll(
+    /@internal\b[\s\S]*?\*\/\s*(?:export \w+ |get |readonly )?\[?(\w+)/g,
+  )
   expect([...new Set([...internal].map(([, name]) => name))].sort()).toEqual([
-    ...['ClientOwner', 'OwnedClient', 'acquisitionOf', 'areAny', 'committerFor', 'constructor'],
-    ...['core', 'own', 'ownerOf'],
+    ...['ClientOwner', 'Defaults', 'JobsIn', 'OwnedClient', 'acquisitionOf', 'areAny'],
+    ...['committerFor', 'constructor', 'continueAfterUndo', 'core', 'defaults'],
+    ...['holdFailedReplays', 'own', 'ownerOf', 'replay'],
   ])
   const declared = textsOf('*.d.ts')
   expect(declared).toMatch(/^ +core\(\): ClientCore;$/m)
