@@ -132,7 +132,8 @@ test(
 test(
   'a record that cannot be decoded becomes a dead letter and blocks nothing',
   onStore(async (kafka, world) => {
-    const queue = await kafka.queue('mail', { data: json(z.object({ to: z.string() })) })
+    const data = json(z.object({ to: z.string() }))
+    const queue = await kafka.queue('mail', { data, schemaWait: false })
     const values = ['{', '{"to":1}', null, '{"to":"a"}']
     await kafka.producer().send({ topic: 'mail', messages: values.map(value => ({ value })) })
     const seen: unknown[] = []
