@@ -108,7 +108,7 @@ test('an instance that cannot reach its store pauses, and fails a close that lea
   cutOff()
   try {
     await broker.close()
-    expect(process.exitCode).toBe(1)
+    expect(process.exitCode).toBe(75)
   } finally {
     process.exitCode = undefined
   }
