@@ -196,8 +196,12 @@ const checked = (build: Build) =>
 
 /** What `checkDeploy` finds in the sample. A later release may word it differently. */
 export async function findingsIn(directory: string, build: Build): Promise<unknown> {
-  const options = { against: join(directory, 'sample.jsonl'), allow: () => true, timeout: 120_000 }
-  const { jobs, findings } = await checkDeploy(checked(build), options)
+  const { jobs, findings } = await checkDeploy(checked(build), {
+    against: join(directory, 'sample.jsonl'),
+    otherQueues: ['refunds', 'tours'],
+    allow: () => true,
+    timeout: 120_000,
+  })
   const ofJobs = findings.filter(({ outcome }) => outcome !== 'note' && outcome !== 'change')
   return [
     jobs,

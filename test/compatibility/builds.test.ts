@@ -72,8 +72,9 @@ describe.each(recorded)('release %s', (release, { recordedAtMs, stored, findings
       using _time = timeFrom(recordedAtMs)
       await using broker = await startAlone(directory)
       await broker.ready()
-      // Later releases may add fields.
-      expect(await buildContents(broker.client())).toMatchObject(stored)
+      // `replaced` was a warning that is derived from the settings. Later releases may add fields.
+      const { replaced: _, ...data } = stored
+      expect(await buildContents(broker.client())).toMatchObject(data)
     }
     using _time = timeFrom(recordedAtMs + 86_400_000)
     await using _broker = await startAlone(directory)

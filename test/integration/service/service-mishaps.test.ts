@@ -1,9 +1,8 @@
 // What an application does to its own process and files, while it embeds a broker.
 
-import { readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
-import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
 import { mockS3 } from '../backup/aws-mocks.ts'
 import { authority, signed } from '../certificates.ts'
@@ -83,22 +82,20 @@ test('a broker reports its health while no file descriptor is free', async () =>
 test.each([
   ['at the next health check', true],
   ['by itself', false],
-])('a broker whose files are deleted stops %s', async (_, checks) => {
-  const dataDirectory = scratch()
-  const lines: string[] = []
-  const log = (...args: unknown[]) => void lines.push(JSON.stringify(args))
-  const logger = { debug: log, info: log, warn: log, error: log }
-  await using broker = await startBroker({ dataDirectory, mode: 'inline', env: {}, logger })
-  await broker.ready()
-  const mail = await broker.client().queue('mail')
-  await mail.add('first', 0)
-  for (const name of readdirSync(dataDirectory).filter(each => !each.startsWith('.'))) {
-    rmSync(join(dataDirectory, name), { recursive: true, maxRetries: 5 })
-  }
-  if (checks) expect(await broker.health()).toMatchObject({ isReady: false })
-  await expect.poll(() => lines.join()).toMatch(/was deleted or moved|ENOENT/)
-  await expect(broker.ready({ timeoutMs: 4_000 })).rejects.toThrow()
-  expect(await broker.health()).toMatchObject({ isReady: false })
+])('a broker whose files are deleted stops %s, and its process exits', async (_, checks) => {
+  const program = `import { readdirSync, rmSync } from 'node:fs'
+    const broker = await klamm.startBroker({ dataDirectory: 'data', mode: 'inline' })
+    await broker.ready()
+    await (await broker.client().queue('mail')).add('first', 0)
+    for (const name of readdirSync('data').filter(each => !each.startsWith('.')))
+      rmSync('data/' + name, { recursive: true, maxRetries: 5 })
+    if (${checks}) console.log('ready:', (await broker.health()).isReady)
+    setInterval(() => {}, 1_000)`
+  expect(await outputOf(program).catch(error => error)).toMatchObject({
+    code: 1,
+    stdout: checks ? 'ready: false\n' : '',
+    stderr: expect.stringMatching(/(was deleted|ENOENT).*exiting, because the broker cannot/s),
+  })
 })
 
 test("a backup trusts a preload's default CAs, and else names the remedy", async () => {
@@ -120,7 +117,10 @@ test("a backup trusts a preload's default CAs, and else names the remedy", async
     await broker.client().admin().backUpNow().then(() => end('done'), () => end('not logged'))`
   const preload = `require('node:tls').setDefaultCACertificates([${JSON.stringify(ca.cert)}])`
   expect(await outputOf(program, preload, '')).toBe('done\n')
-  expect(await outputOf(program, '', '')).toMatch(/certificate.*KLAMM_THREAD_PRELOADS=true/)
+  await expect(outputOf(program, '', '')).rejects.toMatchObject({
+    code: 75,
+    stdout: expect.stringMatching(/certificate.*KLAMM_THREAD_PRELOADS=true/),
+  })
 })
 
 test('a branch of a run that has ended gets no error, and no global is patched', async () => {

@@ -167,13 +167,22 @@ test('a broker whose volume has vanished reports itself lost, and creates no new
   crash()
   await until(broker, 'it crashed and is restarting')
   rmSync(dataOf(0), { recursive: true })
-  // Skips the backoff between restarts.
+  // Skips the backoff between restarts, but not the shutdown's timeout.
   const { setTimer } = nodeClock
-  const timers = vi.spyOn(nodeClock, 'setTimer').mockImplementation((_, run) => setTimer(1, run))
-  onTestFinished(() => timers.mockRestore())
+  const timers = vi
+    .spyOn(nodeClock, 'setTimer')
+    .mockImplementation((ms, run) => setTimer(messages().join().includes('exiting') ? ms : 1, run))
+  const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never)
+  onTestFinished(() => {
+    timers.mockRestore()
+    exit.mockRestore()
+    process.exitCode = undefined
+  })
   await expect(broker.ready()).rejects.toThrow("mount the cluster's volume")
   expect((await broker.lost).message).toContain(`${dataOf(0)} is empty`)
   expect(await broker.health()).toMatchObject({ isLive: false, isReady: false })
+  await expect.poll(() => exit.mock.calls.length).toBe(1)
+  expect(process.exitCode).toBe(1)
   expect(messages().join()).not.toContain('creating a new cluster')
 })
 

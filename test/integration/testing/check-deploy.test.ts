@@ -216,7 +216,7 @@ test('a sample has a few jobs of each path, in any encoding, and a corrupt one i
   const text = readFileSync(file, 'utf8')
   const read = (content: string | Buffer, entry: DeployBuild[number] = [queue, same]) => {
     writeFileSync(file, content)
-    return linesOf(entry, { against: file, otherQueues: [/^(?!${queue.name}$)/] })
+    return linesOf(entry, { against: file, otherQueues: [/^(?!sample$)/] })
   }
   for (const form of [
     text,
