@@ -1,9 +1,11 @@
 // Jobs whose steps earlier releases have stored under other rules continue, or are held with advice
 // that works. test/compatibility has the same for recorded jobs.
 
+import { once } from 'node:events'
 import { type JobContext, type Steps, UnrecoverableError } from '@klamm/client'
 import { defineQueue } from '@klamm/client/queue'
 import { expect, test, vi } from 'vitest'
+import type { JobSteps } from '../../../../packages/client/src/queue/steps/job-steps.ts'
 import {
   restoreError,
   storeError,
@@ -157,6 +159,34 @@ test.for(['completed', 'cancelled'])(
       expect((await job())?.state).toBe(state)
       expect(seen).toEqual(['charge', 'check', ...(state === 'cancelled' ? ['undo charge'] : [])])
     }),
+)
+
+test.for([
+  ['charge', undefined, ['ship']],
+  ['pay', { step: 'charge', reason: 'missing', newStep: 'pay' }, []],
+] as const)('after steps without numbers, a call of %s gives the hold %j', ([name, held, ran]) =>
+  withBuilds({}, async ({ orders, add, deploy, act, clock, seen, job }) => {
+    const old = (await orders.open()).worker(async (_, context) => {
+      const host = runOf(context).steps as JobSteps
+      const { claim } = host.held.job
+      const save = async (name: string, startedAt = clock.wallMs()): Promise<void> => {
+        await clock.sleep(10)
+        const step = { op: 'step', claim, name, value: btoa('1'), startedAt } as const
+        await host.store.operations.runPastLimit<'step'>(0, step)
+      }
+      await save('reserve')
+      const startedAt = clock.wallMs()
+      await save('inside charge')
+      await save('charge', startedAt)
+      await once(context.signal, 'abort')
+    })
+    await add()
+    await old.close({ timeoutMs: 0 })
+    await deploy(async step => {
+      for (const each of ['reserve', name, 'ship']) await act(step, each)
+    })
+    expect([(await job())?.held, seen]).toEqual([held, ran])
+  }),
 )
 
 test('the steps that addedSteps has stored without a place continue without that option', () =>

@@ -15,6 +15,7 @@ import type { PatchOptions } from '../types/patch-types.ts'
 import { changeOfWait } from './core/changed-waits.ts'
 import { markerOf } from './core/patches.ts'
 import { RunMachine } from './core/run-machine.ts'
+import { unnumberedSteps } from './core/unnumbered-steps.ts'
 import { invocationOf } from './invocations.ts'
 import { methodsAmongSteps } from './job-methods.ts'
 import { type Limiter, LimiterSlots } from './limiter-slots.ts'
@@ -70,6 +71,8 @@ export class HandlerSteps implements Run {
     const { undo, steps, isUnmarked, removedSteps } = this.history
     const isRemoved = matcherOf(removedSteps)
     this.machine = new RunMachine({ ...this.history, isRemoved })
+    if (isUnmarked)
+      this.machine.replay.expect(unnumberedSteps(steps).filter(({ name }) => !isRemoved?.(name)))
     for (const step of isUnmarked ? steps : []) {
       const problem = isRemoved?.(step.name) ? undefined : unlistedClassIn(step, host.errors)
       if (problem !== undefined) this.machine.holdAt(step, problem)

@@ -98,7 +98,7 @@ export class StepReplay<Call> {
     const step = steps?.pop()
     this.#movable?.delete(step)
     if (step === this.#expected.at(-1)) this.#expected.pop()
-    else if (step?.after !== undefined) this.#begun.add(step)
+    else if (step !== undefined) this.#begun.add(step)
     this.#passed = Math.max(this.#passed, this.#position)
     return step
   }
