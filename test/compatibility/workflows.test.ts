@@ -73,6 +73,12 @@ async function expectWaitingJobsRun(kafka: Kafka) {
 }
 
 describe.each(recorded)('release %s', (release, { recordedAtMs, stored }) => {
+  // This job was still in `Q.later`. In the store, these two fields tell when it arrived and is due.
+  if (release === '0.4.0') {
+    const job = stored.queues.later.jobs.unchanged
+    Object.assign(job, { addedAt: expect.any(Number), timestamp: job.runAt })
+  }
+
   test.each([
     ['the directory of its killed single instance', 'data'],
     ['an empty directory that takes over its lease', 'empty'],

@@ -50,7 +50,7 @@ async function service(voterCount: number) {
     return broker
   }
   const messages = (): string[] => entries.map(({ msg }) => msg)
-  return { start, entries, messages, directory, dataOf, addressOf, firstPort }
+  return { start, started, entries, messages, directory, dataOf, addressOf, firstPort }
 }
 
 function until(broker: ServiceBroker, reason: string): Promise<true> {
@@ -159,7 +159,7 @@ test('an inline broker that crashes is not ready, and is restarted with its data
 })
 
 test('a broker whose volume has vanished reports itself lost, and creates no new cluster', async () => {
-  const { start, dataOf, entries, messages } = await service(1)
+  const { start, started, dataOf, entries, messages } = await service(1)
   const crash = inlineCrashes()
   const broker = await start(0)
   await broker.ready()
@@ -167,22 +167,21 @@ test('a broker whose volume has vanished reports itself lost, and creates no new
   crash()
   await until(broker, 'it crashed and is restarting')
   rmSync(dataOf(0), { recursive: true })
-  // Skips the backoff between restarts, but not the shutdown's timeout.
+  // Skips the backoff between restarts, and the shutdown's timeout.
   const { setTimer } = nodeClock
-  const timers = vi
-    .spyOn(nodeClock, 'setTimer')
-    .mockImplementation((ms, run) => setTimer(messages().join().includes('exiting') ? ms : 1, run))
+  const timers = vi.spyOn(nodeClock, 'setTimer').mockImplementation((_, run) => setTimer(1, run))
   const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never)
   onTestFinished(() => {
     timers.mockRestore()
     exit.mockRestore()
     process.exitCode = undefined
+    // After the exit, nothing answers `close`.
+    started.length = 0
   })
   await expect(broker.ready()).rejects.toThrow("mount the cluster's volume")
   expect((await broker.lost).message).toContain(`${dataOf(0)} is empty`)
   expect(await broker.health()).toMatchObject({ isLive: false, isReady: false })
-  await expect.poll(() => exit.mock.calls.length).toBe(1)
-  expect(process.exitCode).toBe(1)
+  await expect.poll(() => exit.mock.calls).toEqual([[1]])
   expect(messages().join()).not.toContain('creating a new cluster')
 })
 
