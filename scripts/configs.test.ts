@@ -25,7 +25,7 @@ const source = filesBelow(
 )
   .filter(path => !notReaders.test(path))
   .concat('packages/protocol/src/replica-health.ts', 'packages/protocol/src/queue.ts')
-  .concat('packages/protocol/src/cluster-health.ts')
+  .concat('packages/protocol/src/cluster-health.ts', 'packages/protocol/src/declarations.ts')
   .map(path => readFile(path).replaceAll(/^\s*(\/\/|\/?\*).*$/gm, ''))
   .join('\n')
 

@@ -73,7 +73,10 @@ const optionTables: readonly OptionTable[] = [
   {
     page: 'reference/options',
     heading: 'Kafka',
-    names: membersOf('packages/client/src/options.ts', 'KafkaOptions'),
+    // `defaults` is only accepted.
+    names: membersOf('packages/client/src/options.ts', 'KafkaOptions').filter(
+      name => name !== 'defaults',
+    ),
     given: { brokers: 'a' },
     resolve: resolveOptions,
   },

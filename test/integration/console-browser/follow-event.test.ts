@@ -48,6 +48,7 @@ test.skipIf(!chromiumPath)('the console follows an event, and delivers it again'
   const handled: unknown[] = []
   await topicOf('placed', 'paid').subscribe('billing', ({ name }) => void handled.push(name), {
     events: ['placed', 'paid'],
+    deliverLate: false,
   })
   await page.goto(`${root}#/queues/orders:billing`)
   for (const [name, event] of Object.entries({ Drop: markup, Deliver: '' })) {

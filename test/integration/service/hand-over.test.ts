@@ -15,9 +15,9 @@ const service = `
   startBroker().then(broker => process.on('SIGTERM', () => broker.close({ timeoutMs: 0 })))`
 
 test.each([
-  ['klamm broker', [bundledCommand, 'broker', '--hand-over-timeout', '1s']],
-  ['a program that calls close()', ['--eval', service]],
-])('%s logs an error and exits with 75 if it has the last copy', async (_, args) => {
+  ['klamm broker', 1, [bundledCommand, 'broker', '--hand-over-timeout', '1s']],
+  ['a program that calls close()', 75, ['--eval', service]],
+])('%s logs an error and exits with %i if it has the last copy', async (_, expected, args) => {
   const directory = temporaryDirectory()
   const port = await freePorts(3)
   const addresses = [0, 1].map(i => `127.0.0.1:${port + i}`)
@@ -59,5 +59,5 @@ test.each([
   old.kill('SIGTERM')
   const [code] = await once(old, 'close')
   expect(output).toMatch(/"error".*stops with the last complete copy of .*mail-0/)
-  expect(code).toBe(75)
+  expect(code).toBe(expected)
 })

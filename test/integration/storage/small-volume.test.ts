@@ -26,7 +26,7 @@ onTmpfs('jobs that fill 500 MiB can finish, and then make room for new ones', as
   using disk = mountSmallDisk(500)
   const dataDirectory = join(disk?.path ?? '', 'data')
   await using cluster = await testCluster({ zones: 1, dataDirectory, logLevel: 'silent' })
-  const queue = await cluster.client().queue('mail')
+  const queue = await cluster.client().queue('mail', { sendTimeout: false })
   const data = randomBytes(7_500).toString('base64')
   const jobs = Array.from({ length: 200 }, () => ({ name: 'welcome', data }))
   const isFull = async () => /^klamm_disk_full\S* 1$/m.test(await cluster.metrics())
