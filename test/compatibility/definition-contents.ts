@@ -42,18 +42,19 @@ export const trips = defineQueue('trips', {
   jobs: { booked: {}, undoing: {}, undoFailed: {}, undone: {} },
 })
 
+class Declined extends UnrecoverableError {
+  readonly reason = 'no funds'
+}
+
 export const talks = defineQueue('talks', {
   ...kept,
+  errors: { Declined },
   jobs: {
     chat: { signals: { message: typed<string>(), go: typed() }, result: typed<unknown>() },
     catches: { signals: { go: typed() }, result: typed<unknown>() },
     child: {},
   },
 })
-
-class Declined extends UnrecoverableError {
-  readonly reason = 'no funds'
-}
 
 export function workOnValues(): Promise<AsyncDisposable> {
   return values.worker({
