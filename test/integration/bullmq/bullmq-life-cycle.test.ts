@@ -5,7 +5,9 @@ import { createRequire } from 'node:module'
 import { type Clock, silentLogger } from '@klamm/base/env'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
+import { klammBackend } from '@klamm/client/bullmq'
 import type { Cluster } from '@klamm/cluster'
+import { Queue } from 'bullmq'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { nodeClock } from '../../../packages/client/src/default-env.ts'
 import type { OpenClients } from '../../../packages/cluster/src/clients/open-clients.ts'
@@ -36,6 +38,32 @@ test("a queue of Klamm's own client gives one clear error", async () => {
   await using cluster = await testCluster({ zones: 1 })
   await cluster.client().queue('mail')
   await expectOneError(cluster, /mail exists, but was not created for BullMQ/)
+})
+
+test('a queue is refused for a second Redis database, in any process', async () => {
+  await using cluster = await testCluster({ zones: 1 })
+  const on = (connection: object) => bullmqOn(cluster.client(), connection)
+  const mail = on({ host: 'redis', db: 1 }).queue('mail')
+  await mail.add('job', 0)
+  const problem = /bull:mail belongs to Redis database 1, but .* database (0|2)\..*option prefix/
+  const other = on({ url: 'redis://redis/2' })
+  await expect(other.queue('mail').add('job', 0)).rejects.toThrow(problem)
+  await expect(other.flows().add({ name: 'job', queueName: 'mail' })).rejects.toThrow(problem)
+  const tenant = on({ host: 'redis' })
+  tenant.worker('mail', async () => {}, { runRetryDelay: 20 })
+  await expect.poll(() => tenant.errors[0]?.message).toMatch(problem)
+  await other.queue('mail', { prefix: 'other' }).add('job', 0)
+  for (const same of [{}, { options: { host: 'alias', db: 1 } }])
+    expect(await on(same).queue('mail').getWaitingCount()).toBe(1)
+  expect(Object.keys(await mail.getBackend().getQueueMeta()).join()).not.toContain('klamm')
+
+  const backend = klammBackend(cluster.client())
+  const [first, second] = ['a', 'b'].map(host =>
+    new Queue('sms', { connection: { host } }, backend).on('error', () => {}),
+  )
+  onTestFinished(async () => void (await Promise.all([first?.close(), second?.close()])))
+  await first?.add('job', 0)
+  await expect(second?.add('job', 0)).rejects.toThrow('database 0 of b:6379')
 })
 
 test('a closing broker lets running and claimed jobs finish, and starts no other', async () => {

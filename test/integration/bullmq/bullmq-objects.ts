@@ -17,10 +17,9 @@ import { onTestFinished } from 'vitest'
 type Given<Options> = Partial<Omit<Options, 'connection'>>
 
 /** Stands for one process. `errors` gets the `error` events of its objects. */
-export function bullmqOn(kafka: Kafka) {
+export function bullmqOn(kafka: Kafka, connection: object = {}) {
   const backend = klammBackend(kafka)
   const errors: Error[] = []
-  const connection = {}
   const owned = <T extends { close(force: boolean): Promise<void> }>(object: T): T => {
     ;(object as unknown as NodeJS.EventEmitter).on('error', error => errors.push(error))
     onTestFinished(() => object.close(true))

@@ -4,6 +4,7 @@ import type { BackendFactory } from 'bullmq'
 import type { Kafka } from '../kafka.ts'
 import { KlammBackend } from './backend.ts'
 import { Links } from './links.ts'
+import { databaseOf } from './redis-database.ts'
 import { Session } from './session.ts'
 import { warnOfCopiesOnRedis } from './version.ts'
 
@@ -15,7 +16,8 @@ export function factoryOn(kafka: Kafka): BackendFactory {
     if (!isUsed) warnOfCopiesOnRedis(factory)
     isUsed = true
     const role = withBlockingConnection ? 'worker' : 'other'
-    const backend = new KlammBackend({ name, options, session: new Session(links), role })
+    const session = new Session(links, databaseOf(options.connection))
+    const backend = new KlammBackend({ name, options, session, role })
     probe?.watchBullmq({ backend, queue: name, options, isWorker: role === 'worker' })
     return backend
   }
@@ -33,6 +35,7 @@ export function lazyFactory(find: () => Promise<Kafka>): BackendFactory {
   }
   return (name, options, { withBlockingConnection } = {}) => {
     const role = withBlockingConnection ? 'worker' : 'other'
-    return new KlammBackend({ name, options, session: new Session(findLinks), role })
+    const session = new Session(findLinks, databaseOf(options.connection))
+    return new KlammBackend({ name, options, session, role })
   }
 }

@@ -8,7 +8,8 @@ import { checkVersion, installedVersion } from './version.ts'
 
 /**
  * Returns a backend factory that keeps BullMQ's queues in the cluster of `kafka`. Pass it to
- * BullMQ's `setDefaultBackendFactory`, or to a constructor. The option `connection` is ignored.
+ * BullMQ's `setDefaultBackendFactory`, or to a constructor. The option `connection` opens nothing,
+ * but a queue is refused if it has been used with another Redis database.
  * Throws ERR_UNSUPPORTED_VERSION unless BullMQ has version 6.2 or a later 6.x.
  */
 export function klammBackend(kafka: Kafka): BackendFactory {

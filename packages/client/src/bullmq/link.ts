@@ -25,9 +25,12 @@ import type { Polls } from '../queue/store/polls.ts'
 import { Lanes } from './lanes.ts'
 import { klammNameOf } from './names.ts'
 import { Presence } from './presence.ts'
+import { checkSameDatabase, fieldOf, type RedisDatabase, storedDatabase } from './redis-database.ts'
 
 export interface LinkOptions {
   readonly qualifiedName: string
+  /** That of the first object that uses the queue. */
+  readonly database: RedisDatabase | undefined
   readonly core: ClientCore
   readonly openCore: () => ClientCore
   readonly polls: Polls
@@ -69,6 +72,10 @@ export class Link {
     this.core = options.core
     this.#options = options
     this.presence = new Presence(options.core)
+  }
+
+  get database(): RedisDatabase | undefined {
+    return this.#options.database
   }
 
   /** Creates the queue if it is missing, and returns its topic. */
@@ -231,15 +238,35 @@ export class Link {
     core.metadata.invalidate(context.topics.normal)
     await setUp(context, options)
     const leaders = new Leaders(context, polls)
+    const lanes = new Lanes(leaders)
     try {
-      await leaders.query(0, { op: 'bullmq', queries: [{ get: 'overview' }] })
+      await this.#checkStore(leaders, lanes)
     } catch (error) {
       leaders[Symbol.dispose]()
       throw error
     }
     this.lastTopic = leaders.topic
     const topicId = core.metadata.cached(leaders.topic)?.topicId
-    return { context, leaders, lanes: new Lanes(leaders), topicId }
+    return { context, leaders, lanes, topicId }
+  }
+
+  /** Rejects unless the store is a BullMQ queue, and one of this link's Redis database. */
+  async #checkStore(leaders: Leaders, lanes: Lanes): Promise<void> {
+    const { database, qualifiedName } = this.#options
+    const read = async (): Promise<RedisDatabase | undefined> => {
+      const [overview] = await leaders.query(0, { op: 'bullmq', queries: [{ get: 'overview' }] })
+      return storedDatabase((overview as BullmqQueries['overview'][1]).fields)
+    }
+    let stored = await read()
+    if (!database?.isNamed) return
+    if (stored === undefined) {
+      await lanes.run({ do: 'setMeta', fields: [fieldOf(database)] }).catch((error: unknown) => {
+        // A user who may only read the queue.
+        if (!isDenied(error)) throw error
+      })
+      stored = await read()
+    }
+    if (stored !== undefined) checkSameDatabase(qualifiedName, stored, database)
   }
 
   #leave(store: OpenStore): void {

@@ -9,6 +9,7 @@ import type { Kafka } from '../kafka.ts'
 import { SharedBrokers } from '../network/shared-brokers.ts'
 import { Polls } from '../queue/store/polls.ts'
 import { Link } from './link.ts'
+import { checkSameDatabase, type RedisDatabase } from './redis-database.ts'
 
 export class Links {
   readonly owner: ClientOwner | undefined
@@ -29,16 +30,24 @@ export class Links {
     this.#openCore = () => openCore(steady, undefined, brokers)
   }
 
-  acquire(qualifiedName: string): Link {
+  acquire(qualifiedName: string, database: RedisDatabase | undefined): Link {
     let entry = this.#open.get(qualifiedName)
     if (entry === undefined) {
       requireOpenOwner(this.owner)
       const core = this.#openCore()
-      const link = new Link({ qualifiedName, core, openCore: this.#openCore, polls: this.#polls })
+      const link = new Link({
+        qualifiedName,
+        database,
+        core,
+        openCore: this.#openCore,
+        polls: this.#polls,
+      })
       this.owner?.adopt(ownedClient(core, { close: timeoutMs => link.close(timeoutMs) }))
       entry = { link, users: 0 }
       this.#open.set(qualifiedName, entry)
     }
+    const first = entry.link.database
+    if (first && database) checkSameDatabase(qualifiedName, first, database)
     entry.users += 1
     return entry.link
   }

@@ -15,6 +15,7 @@ import { childrenOf } from './children.ts'
 import { decoded, jobJsonOf } from './job-json.ts'
 import { splitLast } from './names.ts'
 import type { QueueContext } from './queue-context.ts'
+import { isDatabaseField } from './redis-database.ts'
 
 type List = BullmqState | 'schedulers'
 type Returned<N extends keyof IQueueBackend> = IQueueBackend[N] extends (...args: never) => infer R
@@ -283,7 +284,8 @@ export class Reading {
 
   async getQueueMeta(): Promise<Record<string, string>> {
     const { fields, isPaused } = await this.#overview()
-    return { ...Object.fromEntries(fields), ...(isPaused ? { paused: '1' } : {}) }
+    const shown = fields.filter(field => !isDatabaseField(field))
+    return { ...Object.fromEntries(shown), ...(isPaused ? { paused: '1' } : {}) }
   }
 
   async getQueueMetaFields(names: string[]): Promise<(string | null)[]> {

@@ -9,6 +9,7 @@ import { randomId } from '../queue/payloads/records.ts'
 import { closedConnection, deniedError, isDenial, type Subject } from './errors.ts'
 import type { Link } from './link.ts'
 import type { Links } from './links.ts'
+import type { RedisDatabase } from './redis-database.ts'
 
 type Sent = NonNullable<BullmqResult['sent']>
 export type Result<N extends keyof BullmqCommands> = BullmqResult<BullmqCommands[N][1]>
@@ -28,8 +29,10 @@ export class Session {
   readonly #used = new Map<string, Link>()
   readonly #closed = new AbortController()
   readonly #late = Promise.withResolvers<void>()
+  readonly #database: RedisDatabase | undefined
 
-  constructor(links: Links | (() => Promise<Links>)) {
+  constructor(links: Links | (() => Promise<Links>), database?: RedisDatabase) {
+    this.#database = database
     this.#links = links
   }
 
@@ -75,7 +78,7 @@ export class Session {
     if (this.isClosed) throw closedConnection()
     let link = this.#used.get(qualifiedName)
     if (link === undefined) {
-      link = this.links.acquire(qualifiedName)
+      link = this.links.acquire(qualifiedName, this.#database)
       this.#used.set(qualifiedName, link)
     }
     return link
