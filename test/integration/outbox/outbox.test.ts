@@ -276,21 +276,15 @@ test('invalid arguments insert nothing, and do not spoil the transaction', async
   await expect(kafka.queue('q', { outboxTable: 'x'.repeat(64) })).rejects.toThrow('63 bytes')
 })
 
-/** A library gets one warning, whichever driver it uses. */
-const warnedOf = new Set<unknown>()
-
 test.for(Object.entries(libraries))(
-  '%s: a commit gives one job, a rollback none, and its pool relays but gets a warning as db',
+  '%s: a commit gives one job, a rollback none, and its pool relays but is refused as db',
   async ([name, open]) => {
     await using library = await open(url)
     const table = `${name.replace('.', '')} "$1?" $$ a$b :c`
     await using queue = await kafka.queue<string>(name, { outboxTable: table })
     const add = (data: string) => (db: Db) => queue.add('job', data, { db, jobId: data })
     await expect(library.transaction(add('early'))).rejects.toThrow('run outboxTableSql()')
-    const strict = { db: library.pool, autocommit: false }
-    await expect(queue.add('job', 'pooled', strict)).rejects.toThrow(
-      /db is a pool.*autocommit: true/,
-    )
+    await expect(add('pooled')(library.pool)).rejects.toThrow(/db is a pool.*autocommit: true/)
     await using outbox = await relay(table, { pool: library.pool, createTable: true })
     const reported: string[] = []
     outbox.on('error', ({ message }) => reported.push(message))
@@ -302,20 +296,13 @@ test.for(Object.entries(libraries))(
     await expect(rolledBack).rejects.toThrow('changed my mind')
     const odd = "$2 ? :a \\ ' \0 😀"
     await library.transaction(add(odd))
-    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     await queue.add('job', 'alone', { db: library.pool, autocommit: true })
-    expect(warn).not.toHaveBeenCalled()
-    for (const data of ['first', 'second']) await add(data)(library.pool)
-    const product = name.replace('-postgres.js', '')
-    const warning = [expect.any(String), { code: 'KLAMM_OUTBOX_POOL' }]
-    expect(warn.mock.calls).toEqual(warnedOf.has(product) ? [] : [warning])
-    warnedOf.add(product)
     const damaged = `(queue, job_id, job) VALUES ($1, 'damaged', 'null')`
     await pool.query(`INSERT INTO ${pg.escapeIdentifier(table)} ${damaged}`, [name])
     await expect
       .poll(() => outbox.getCounts(), patiently)
       .toMatchObject({ pending: 0, rejected: 1 })
-    expect(await dataIn(queue)).toEqual([odd, 'alone', 'first', 'second'])
+    expect(await dataIn(queue)).toEqual([odd, 'alone'])
     expect(await outbox.getRejected()).toMatchObject([{ queue: name, id: 'damaged' }])
     await expect.poll(() => reported, patiently).toEqual(['damaged'])
     expect(await outbox.retryRejected()).toBe(1)

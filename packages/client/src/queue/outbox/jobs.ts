@@ -6,7 +6,6 @@ import { isJobBytes } from '@klamm/protocol'
 import type { NewJob } from '@klamm/protocol/jobs'
 import { abortedError, invalid } from '../../errors.ts'
 import { checkOneOf } from '../../option-checks.ts'
-import { warnOnce } from '../../warn-once.ts'
 import { abortedAdd, type JobAdder, type StoreReceipt, withHeaders } from '../adding/job-adder.ts'
 import type { AddOptions, BulkJob } from '../types/types.ts'
 import { databaseOf } from './libraries.ts'
@@ -22,9 +21,7 @@ export function tableOfCall(
   checkOneOf('autocommit', autocommit, [true, false])
   if (poolAdvice !== undefined && autocommit !== true) {
     const problem = `db is a pool, so ${effect} even if your transaction rolls back`
-    const message = `${problem}; pass ${poolAdvice}, or set autocommit: true if there is none`
-    if (autocommit === false) throw invalid(message)
-    warnOnce('KLAMM_OUTBOX_POOL', message, poolAdvice)
+    throw invalid(`${problem}; pass ${poolAdvice}, or set autocommit: true if there is none`)
   }
   if (transaction !== undefined) throw invalid('db and transaction must not both be set')
   if (signal?.aborted) throw abortedError(signal)
