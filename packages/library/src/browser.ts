@@ -27,7 +27,6 @@ export interface ReadOutputOptions<Value = unknown> {
 export interface ReadOutputResult<Value = unknown> {
   /** `removed` if the job was deleted meanwhile, and `unknown` if the rest cannot be read. */
   readonly state: 'completed' | 'dead' | 'cancelled' | 'removed' | 'unknown'
-  readonly error?: string
   readonly values: Value[]
 }
 

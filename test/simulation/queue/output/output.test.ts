@@ -289,11 +289,11 @@ test(
     const response = await queue.outputResponse(id, request())
     expect(response.headers.get('content-type')).toBe('text/event-stream; charset=utf-8')
     const events = (await response.text()).split('\n\n')
-    const error = expect.stringContaining('no\\n\\nmodel')
+    // The error's text stays on the server.
+    const end = 'event: end\nid: end\ndata: {"state":"dead"}'
     const first = JSON.stringify({ cursor: '0-1-1', attempt: 1, value: text })
     const second = 'id: 0-1-2\ndata: {"cursor":"0-1-2","attempt":1,"value":"b"}'
-    expect(events).toEqual(['retry: 1000', `id: 0-1-1\ndata: ${first}`, ':', second, error, ''])
-    expect(events[4]).toMatch(/^event: end\nid: end\ndata: {"state":"dead","error":".*"}$/)
+    expect(events).toEqual(['retry: 1000', `id: 0-1-1\ndata: ${first}`, ':', second, end, ''])
     const resumed = await queue.outputResponse(id, { headers: { 'last-event-id': '0-1-1' } })
     expect((await resumed.text()).split('\n\n')).toEqual(['retry: 1000', ...events.slice(3)])
     const status = async (job: string, last?: string) =>
@@ -316,7 +316,7 @@ test(
       Array(2).fill('retry: 1000\n\n'),
     )
     await queue.remove(id)
-    expect(await removed).toContain('event: end\nid: end\ndata: {"state":"removed"')
+    expect(await removed).toContain('event: end\nid: end\ndata: {"state":"removed"}')
   }),
 )
 

@@ -1,6 +1,6 @@
 // A job's output as server-sent events (HTML standard, section 9.2). An `EventSource` reconnects
 // whenever a stream ends, and gives up at any status but 200. So an outage ends the stream, and the
-// reconnection after the event `end` gets 204.
+// reconnection after the event `end` gets 204. No error's text is sent, because it may have secrets.
 
 import { Buffer } from 'node:buffer'
 import type { Timer } from '@klamm/base/env'
@@ -47,9 +47,10 @@ export async function outputResponse(
     return new Response(streamOf(reader, start, first, readers.store), { headers })
   } catch (error) {
     reader?.[Symbol.dispose]()
-    if (hasCode(error, 'ERR_INVALID_ARGUMENT')) return refusal(400, error)
-    if (hasCode(error, 'ERR_JOB_NOT_FOUND')) return refusal(404, error)
-    if (hasCode(error, 'ERR_BUFFER_FULL')) return refusal(503, error)
+    if (hasCode(error, 'ERR_INVALID_ARGUMENT'))
+      return refusal(400, 'the id or the cursor is invalid')
+    if (hasCode(error, 'ERR_JOB_NOT_FOUND')) return refusal(404, 'there is no such job')
+    if (hasCode(error, 'ERR_BUFFER_FULL')) return refusal(503, 'there are too many readers')
     if (isPassing(error)) return new Response(opening, { headers })
     throw error
   }
@@ -73,7 +74,7 @@ function headerOf(request: OutputRequest, name: string): string | undefined {
   return value ? String(value) : undefined
 }
 
-function refusal(status: number, { message }: Error): Response {
+function refusal(status: number, message: string): Response {
   const plain = { ...headers, 'content-type': 'text/plain; charset=utf-8' }
   return new Response(`${message}\n`, { status, headers: plain })
 }
@@ -91,7 +92,7 @@ function streamOf(
   first: OutputBatch,
   store: Store,
 ): ReadableStream {
-  const { clock } = store.context.core.env
+  const { clock, log } = store.context.core.env
   let unsent: OutputBatch | undefined = first
   let heartbeat: Timer | undefined
   let isCancelled = false
@@ -108,8 +109,12 @@ function streamOf(
       text += eventsOf(batch, store)
       isLast = batch.end !== undefined
     } catch (error) {
-      const state = hasCode(error, 'ERR_JOB_NOT_FOUND') ? 'removed' : 'unknown'
-      if (!isPassing(error)) text += endEvent({ state, error: asError(error).message })
+      if (hasCode(error, 'ERR_JOB_NOT_FOUND')) text += endEvent('removed')
+      else if (!isPassing(error)) {
+        text += endEvent('unknown')
+        const fields = { queue: store.context.name, error: asError(error).message }
+        log.warn("the rest of a job's output cannot be read", fields)
+      }
     }
     unsent = undefined
     heartbeat.cancel()
@@ -132,9 +137,9 @@ function eventsOf({ entries, voids, end }: OutputBatch, { format }: Store): stri
     .map(entry => ({ ...entry, ...format.output.forBrowser(entry.value) }))
     .map(entry => `id: ${entry.cursor}\ndata: ${JSON.stringify(entry)}\n\n`)
   if (voids?.length) events.unshift(`event: void\ndata: ${JSON.stringify(voids)}\n\n`)
-  return events.join('') + (end === undefined ? '' : endEvent(end))
+  return events.join('') + (end === undefined ? '' : endEvent(end.state))
 }
 
-function endEvent(end: object): string {
-  return `event: end\nid: ${endId}\ndata: ${JSON.stringify(end)}\n\n`
+function endEvent(state: string | undefined): string {
+  return `event: end\nid: ${endId}\ndata: ${JSON.stringify({ state })}\n\n`
 }
