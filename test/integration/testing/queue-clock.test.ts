@@ -3,8 +3,18 @@
 
 import { once } from 'node:events'
 import { Kafka, string } from '@klamm/client'
+import { defineQueue, typed } from 'klamm/queue'
 import { startTestCluster } from 'klamm/testing'
-import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import {
+  afterAll,
+  afterEach,
+  describe,
+  expect,
+  expectTypeOf,
+  onTestFinished,
+  test,
+  vi,
+} from 'vitest'
 import { bullmqOn } from '../bullmq/bullmq-objects.ts'
 import { eventually } from '../eventually.ts'
 
@@ -56,6 +66,32 @@ describe('advance', () => {
     await advance('72h')
     const first = at.setUTCMinutes(0, 0, 0)
     expect(times).toEqual([first, first + day, first + 2 * day])
+  })
+
+  test('the clock makes no stop for a declared scheduler that is paused', async () => {
+    const reports = defineQueue(cluster.uniqueName('reports'), {
+      client: cluster.client(),
+      jobs: { tick: {}, later: { result: typed<string>() } },
+      schedulers: { often: { job: 'tick', pattern: '* * * * *', missed: 'all' } },
+    })
+    onTestFinished(async () => {
+      await reports.pauseJobScheduler('often')
+      await reports.close()
+    })
+    let ticks = 0
+    await reports.worker({ tick: () => void ticks++, later: () => 'done' })
+    const { id } = await reports.add('later', undefined, { delay: '7d' })
+    await reports.pauseJobScheduler('often')
+    await cluster.waitForIdle(reports, patient)
+    // It would warn after 10,000 stops.
+    const [seen, before] = [warnings(), ticks]
+    await advance('8d')
+    const job = await cluster.waitForJob(reports, id, 'completed', patient)
+    expectTypeOf(job.state).not.toBeAny()
+    expect([job.result, ticks - before, seen]).toEqual(['done', 0, []])
+    await reports.resumeJobScheduler('often')
+    await advance('3m')
+    expect(ticks - before).toBeOneOf([3, 4])
   })
 
   test('retries, step sleeps and rate limits that begin on the way end on the way', async () => {

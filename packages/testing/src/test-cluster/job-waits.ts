@@ -17,6 +17,11 @@ export interface JobWaitTools {
   readonly now: () => number
 }
 
+/** A `Queue`, or a definition. */
+export type JobSource = Pick<Queue, 'name' | 'getSummary'> & {
+  getJob(id: string): Promise<unknown>
+}
+
 const finalStates: readonly JobState[] = ['completed', 'dead', 'cancelled']
 const states = ['waiting', 'active', 'delayed', 'blocked', 'suspended', ...finalStates]
 const maxShownJobs = 5
@@ -51,13 +56,13 @@ export async function waitForIdle(
 }
 
 /** Resolves with the job. Rejects at once if it has ended in another state. */
-export async function waitForJob<In, ResultIn, Data, Result>(
+export async function waitForJob(
   tools: JobWaitTools,
-  queue: string | Queue<In, ResultIn, Data, Result>,
+  queue: string | JobSource,
   jobId: string,
   state: JobState,
   options: WaitOptions = {},
-): Promise<JobDetails<Data, Result>> {
+): Promise<JobDetails> {
   const name = nameOf(queue)
   checkText('jobId', jobId)
   checkText('state', state)
@@ -69,10 +74,9 @@ export async function waitForJob<In, ResultIn, Data, Result>(
   return await withClient(tools, options, describe, async (kafka, sleep) => {
     if (typeof queue === 'string') await queuesNamed(kafka, name, seen, sleep)
     // The caller's object has the serializers.
-    const opened =
-      typeof queue === 'string' ? await kafka.queue<Data, Result>(name, { create: false }) : queue
+    const opened = typeof queue === 'string' ? await kafka.queue(name, { create: false }) : queue
     for (; ; await sleep()) {
-      const job = await opened.getJob(jobId)
+      const job = (await opened.getJob(jobId)) as JobDetails | undefined
       if (job?.state === state) return job
       const summary = job?.state === 'waiting' ? await opened.getSummary() : undefined
       seen.text = job

@@ -7,7 +7,7 @@ import type { Cluster } from '@klamm/cluster/internal/cluster'
 import { helperClientId } from '@klamm/cluster/internal/faults/fault'
 import type { ClusterSpec } from '@klamm/cluster/internal/spec'
 import { type ControlHelpers, type ControlOptions, withControl } from './control-options.ts'
-import { waitForIdle, waitForJob } from './job-waits.ts'
+import { type JobSource, waitForIdle, waitForJob } from './job-waits.ts'
 import { type OauthHelpers, oauthConfig, oauthHelpers } from './oauth.ts'
 import { offerToDefinitions } from './offer.ts'
 import { type SeededTopics, seedTopics } from './seed.ts'
@@ -74,6 +74,13 @@ export interface TestHelpers {
     state: JobState,
     options?: WaitOptions,
   ): Promise<JobDetails<ReadData, ReadResult>>
+  /** The same for the result of `defineQueue`. */
+  waitForJob<Job>(
+    queue: Pick<Queue, 'name' | 'getSummary'> & { getJob(id: string): Promise<Job | undefined> },
+    jobId: string,
+    state: JobState,
+    options?: WaitOptions,
+  ): Promise<Job>
   /**
    * Removes all faults, and resumes or restarts every paused or stopped broker. Topics and groups
    * are not deleted.
@@ -157,8 +164,12 @@ export function helpersOf(cluster: Cluster, names = { count: 0 }): Omit<TestHelp
     waitForZeroLag: async (groupId, topics, options) =>
       waitForZeroLag(helper(), nodeClock, groupId, topics, options),
     waitForIdle: (queue, options) => waitForIdle(jobTools, queue, options),
-    waitForJob: (queue, jobId, state, options) =>
-      waitForJob(jobTools, queue, jobId, state, options),
+    waitForJob: (
+      queue: string | JobSource,
+      jobId: string,
+      state: JobState,
+      options?: WaitOptions,
+    ) => waitForJob(jobTools, queue, jobId, state, options),
     heal: () => heal(cluster),
   }
 }

@@ -65,7 +65,8 @@ export class WorkWatch {
     const next = async (): Promise<number> => {
       const { dueMs, dueIn } = await this.#settled(waitMs, endless)
       if (++count === maxStops && dueIn !== undefined) {
-        const advice = 'Remove the scheduler, or advance in smaller steps'
+        const advice =
+          'Stop a frequent scheduler with pauseJobScheduler, or advance in smaller steps'
         warn(`skips the rest after ${maxStops} stops, the last for ${dueIn}. ${advice}`)
       }
       return count < maxStops ? dueMs : Number.POSITIVE_INFINITY

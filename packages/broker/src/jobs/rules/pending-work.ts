@@ -2,6 +2,7 @@
 // skip only the time in which nothing happens.
 
 import type { TopicPosition } from '@klamm/protocol/subscriptions'
+import { readFact } from '../state/id-facts.ts'
 import { never, readJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
 import { nextFreeMs } from '../state/rate-window.ts'
@@ -43,11 +44,20 @@ export function pendingWork(store: Store): PendingWork {
 }
 
 /** May be too early, but never too late. */
-function nextTimerMs({ rows }: Store): number {
-  const timers = rows.under(kinds.timer, maxTimersRead)
-  const found = timers.find(([key]) => jobTimers.includes(key.charAt(1 + digitCount)))
+function nextTimerMs(store: Store): number {
+  const timers = store.rows.under(kinds.timer, maxTimersRead)
+  const found = timers.find(
+    ([key]) => jobTimers.includes(key.charAt(1 + digitCount)) && !isIdleTick(store, key),
+  )
   const [key] = found ?? timers[maxTimersRead - 1] ?? []
   return key === undefined ? never : numberAt(key, 1)
+}
+
+/** A paused or removed scheduler adds no job. Its due ticks must still pass before a resume. */
+function isIdleTick(store: Store, timer: string): boolean {
+  if (timer.charAt(1 + digitCount) !== kinds.scheduler || numberAt(timer, 1) <= store.nowMs)
+    return false
+  return readFact(store, 'override', JSON.parse(timer.slice(2 + digitCount))) !== undefined
 }
 
 function underWay(store: Store): string[] {
