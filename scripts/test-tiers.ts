@@ -83,7 +83,7 @@ const slowSimulations: Readonly<Record<string, readonly string[]>> = {
   shrinking: ['regressions'],
   slow: ['demoted', 'failover'],
   snapshots: ['snapshots'],
-  steps: ['exact/simulation', 'operator', 'retry', 'sagas', 'simulation'],
+  steps: ['exact/families', 'exact/simulation', 'operator', 'retry', 'sagas', 'simulation'],
   subscriptions: ['builds', 'simulation'],
   tier: ['damage', 'faults', 'reads', 'simulation'],
   warnings: ['warnings'],

@@ -61,6 +61,7 @@ const seededFiles: readonly Row[] = [
   ['redis-import', 'test/integration/redis-import/import', [4, 0, 47]],
   ['steps', 'test/simulation/steps/simulation', [2, 1, 15]],
   ['steps-exact', 'test/simulation/steps/exact/simulation', [3, 0, 48]],
+  ['steps-families', 'test/simulation/steps/exact/families', [2, 0, 24]],
   ['steps-edits', 'test/simulation/steps/exact/edits', [2, 0, 24]],
   ['steps-operator', 'test/simulation/steps/operator', [3, 0, 5]],
   ['steps-limiters', 'test/simulation/steps/held-slots', [5, 0, 31]],

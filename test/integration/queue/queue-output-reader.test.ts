@@ -128,8 +128,9 @@ test('a handler in a thread writes each value and line once, and has the seriali
   expect(await job.waitUntilFinished()).toBe(3)
   expect((await queue.getJob(job.id))?.log.map(({ text }) => text)).toEqual(['0', '1', '2'])
   const unbound = await queue.add('unbound', {})
-  await expect(unbound.waitUntilFinished()).rejects.toThrow('AsyncResource.bind')
+  expect(await unbound.waitUntilFinished()).toBe(3)
   const written: unknown[] = []
   for await (const { value } of queue.output(unbound.id, { follow: false })) written.push(value)
-  expect(written).toEqual(['0:'])
+  // The values of a listener that is not bound to its step outlast the step's failure.
+  expect(written.join(' ')).toBe([0, 1, 2].map(i => `${i}: do ship do not ship`).join(' '))
 }, 240_000)

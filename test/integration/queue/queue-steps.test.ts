@@ -81,7 +81,7 @@ test('a job that only seems to wait is woken if another job ends its thread', as
 test.each(seeds(1))(
   'module handler %i takes the same path wherever its thread ends',
   async seed => {
-    const program = { ...programOf(seededRandom(seed)), writesOnlyInSteps: true }
+    const program = programOf(seededRandom(seed))
     const kafka = cluster.client()
     await using children = await kafka.queue<boolean>(childQueue, queueOptions)
     await using queue = await kafka.queue<ProgramJob>('programs', {

@@ -1,26 +1,43 @@
 // Bugs that break a rule of the replay. Each must be found by the invariant of its rule.
 
+import { JobReports } from '../../../packages/client/src/queue/output/job-reports.ts'
+import { RetryOrder } from '../../../packages/client/src/queue/steps/core/retry-order.ts'
 import { RunMachine } from '../../../packages/client/src/queue/steps/core/run-machine.ts'
 import { StepReplay } from '../../../packages/client/src/queue/steps/core/step-replay.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/steps/handler-steps.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
 import { ReportPlaces } from '../../../packages/client/src/queue/steps/report-places.ts'
 import { StepCall } from '../../../packages/client/src/queue/steps/step-call.ts'
-import { type Edit, scenarioOf, scenarioWith } from '../steps/exact/scenario.ts'
+import { UnawaitedSteps } from '../../../packages/client/src/queue/steps/unawaited-steps.ts'
+import {
+  type Edit,
+  edits,
+  type Family,
+  type Scenario,
+  scenarioOf,
+  scenarioOfFamily,
+  scenarioWith,
+} from '../steps/exact/scenario.ts'
 import { simulateExact } from '../steps/exact/simulation.ts'
 import { type Mutation, method, type Undo, violationOf } from './mutation.ts'
+
+function smallScenario(kind: Edit | Family | undefined, seed: number): Scenario {
+  const edit = edits.find(each => each === kind)
+  if (edit !== undefined) return scenarioWith(edit, seed, 10)
+  if (kind !== undefined) return scenarioOfFamily(kind as Family, seed, 10)
+  const { programs, ...rest } = scenarioOf(seed)
+  return { ...rest, programs: programs.slice(0, 10), longestMs: 20_000 }
+}
 
 function bug(
   name: string,
   invariant: string,
   what: string,
   apply: () => Undo,
-  edit?: Edit,
+  kind?: Edit | Family,
 ): Mutation {
   const hunt = async (seed: number): Promise<Error | undefined> => {
-    const { programs, ...rest } = scenarioOf(seed)
-    const small = { ...rest, programs: programs.slice(0, 10), longestMs: 20_000 }
-    const failure = await simulateExact(edit ? scenarioWith(edit, seed, 10) : small).then(
+    const failure = await simulateExact(smallScenario(kind, seed)).then(
       () => undefined,
       violationOf,
     )
@@ -90,5 +107,26 @@ export const exactStepMutations: readonly Mutation[] = [
     'a replay does not wait for a step that may be renamed',
     () => method(StepReplay.prototype, 'expect', () => () => {}),
     'rename',
+  ),
+  bug('drops-loose-output', 'EXACT-5', 'a value that is written beside a step is lost', () =>
+    method(JobReports.prototype, 'write', original => {
+      return function (value, place) {
+        return place?.isLoose ? undefined : original.call(this, value, place)
+      }
+    }),
+  ),
+  bug(
+    'races-anew',
+    'EXACT-1',
+    'a retry decides the races after a failure anew',
+    () => method(RetryOrder.prototype, 'holderOf', () => () => undefined),
+    'races',
+  ),
+  bug(
+    'ignores-unawaited',
+    'EXACT-9',
+    'a job completes although a step without await has failed',
+    () => method(UnawaitedSteps.prototype, 'outcome', () => () => undefined),
+    'forgotten awaits',
   ),
 ]

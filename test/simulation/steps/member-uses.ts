@@ -133,12 +133,11 @@ export const uses: Record<Member, Use> = {
     await run('half')
     await job.updateProgress(workflow.parts.indexOf(part))
   },
-  'job.write': async ({ job, part, clock, run, mode }) => {
+  'job.write': async ({ job, part, clock, run }) => {
     const say = () => Promise.all(words.map(word => job.write(word)))
     // A simulated timer, like a socket that was opened earlier, lacks the context of the step.
     const fromSocket = () => new Promise(done => clock.setTimer(5, () => done(say())))
-    // That fails a marked job.
-    const inStep = part.variant % 4 === 1 || mode === 'marked' ? say : fromSocket
+    const inStep = part.variant % 4 === 1 ? say : fromSocket
     await (part.variant % 4 === 0 ? say() : run('say', inStep))
   },
   signal: ({ context, clock, run }) => run('long', () => clock.sleep(800, context.signal)),

@@ -58,7 +58,7 @@ export function checkOutput({ program, label, events, job, output }: Trial): voi
         .map(({ length }) => length)
     const [begins, ends] = [timesOf('begin'), timesOf('end')]
     const written = later.filter(({ value }) => value === `before ${name}`)
-    const least = program.writesOnlyInSteps ? 0 : (ends.at(-1) ?? 0)
+    const least = ends.at(-1) ?? 0
     must('OUT-2', written.length >= least, `the value before ${name} is missing`)
     const most = Math.max(...begins)
     const isRepeated = written.some(({ attempt }, i) => written[i + most]?.attempt === attempt)

@@ -31,8 +31,6 @@ export interface Program {
   readonly parts: readonly { readonly part: Part; readonly next: 'log' | 'timer' | 'nothing' }[]
   /** Whether an error fails the attempt, in place of being the result. */
   readonly throws: boolean
-  /** It writes no output outside steps, which fails a marked job after an ordinary await. */
-  readonly writesOnlyInSteps?: boolean
 }
 
 export type Event =
@@ -106,9 +104,7 @@ export function interpret(program: Program, world: World): Promise<unknown> {
   const note = (event: Event): void => {
     if (!hasEnded || event.is === 'call' || event.is === 'done') world.note(event)
   }
-  const write = (value: string): unknown =>
-    program.writesOnlyInSteps && value.startsWith('before') ? undefined : world.write(value)
-  return evaluateAll(program, { ...world, note, write }).finally(() => {
+  return evaluateAll(program, { ...world, note }).finally(() => {
     hasEnded = true
   })
 }

@@ -85,7 +85,7 @@ export async function simulateSteps(
   const cluster = new SimCluster({ world, brokerIds, config })
   for (const id of brokerIds) cluster.start(id)
   await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
-  const program = { ...programOf(seededRandom(seed)), writesOnlyInSteps: mode === 'marked' }
+  const program = programOf(seededRandom(seed))
   const site = new Site(cluster, program, mode)
   await world.scheduler.settle(site.open(), 60_000)
   const run = async (kind?: Interruption, point?: number): Promise<Trial> => {

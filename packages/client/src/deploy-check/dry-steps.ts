@@ -179,7 +179,6 @@ export class DrySteps implements AttemptSteps {
   readonly extendTimeout: Ignored = nothing
   readonly wake: Ignored = nothing
   readonly wakeJob: Ignored = nothing
-  readonly warn: Ignored = nothing
 }
 
 type Ignored = () => Promise<void>

@@ -35,27 +35,6 @@ test(
 )
 
 test(
-  'a step without await reports its error',
-  onStore(async (client, world) => {
-    const logged = warnings()
-    const queue = defineQueue('q', { client, jobs })
-    const fail = () => Promise.reject(new Error('boom'))
-    await queue.worker(async (_, { step }) => {
-      void step.run('early', fail)
-      await step.run('caught', fail).catch(() => {})
-      await step.sleep('nap', '2s')
-      void step.run('fine', () => world.clock.sleep(500))
-      void step.run('late', () => world.clock.sleep(500).then(fail))
-    })
-    for (const _ of 'xy') await (await queue.add('a')).waitUntilFinished()
-    await world.clock.sleep(1_000)
-    expect(logged()).toEqual(
-      ['early', 'late'].map(name => expect.stringMatching(`${name} lacks an await.*boom`)),
-    )
-  }),
-)
-
-test(
   'a second subscribe is a warning, except in development',
   onStore(async client => {
     const logged = warnings()

@@ -75,6 +75,7 @@ test(
 
 test.each([
   ['a socket', 'unmarked'],
+  ['a socket', 'marked'],
   ['the function', 'marked'],
 ] as const)('each value is kept that %s of a step writes (%s job)', (source, mode) =>
   onStore(async (kafka, world) => {
@@ -234,51 +235,62 @@ test(
   }),
 )
 
-test.each([false, true])(
-  'what an unmarked job writes beside a step outlasts its retry (%s)',
-  inAll =>
-    onStore(async (kafka, { clock }) => {
-      const queue = await kafka.queue('q')
-      queue.worker(
-        inMode('unmarked', async (job, { step }) => {
-          const work = async ({ attempt }: { attempt: number }): Promise<void> => {
-            await clock.sleep(1_000)
-            if (attempt === 1) throw new Error('failed')
-          }
-          const header = async (): Promise<void> => {
-            await clock.sleep(300)
-            await job.write('header')
-          }
-          const running = step.run('work', work, { attempts: 2, ...quick })
-          await (inAll ? Promise.all([running, header()]) : header())
-          await running
-          await job.write('body')
-          await step.sleep('pause', 5_000)
-        }),
-      )
-      expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('header body')
-    })(),
+test(
+  'every value is kept that a timer writes during slow steps',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    queue.worker(async (job, { step }) => {
+      for (const name of ['a', 'b']) {
+        const timers = [100, 200].map(ms => clock.setTimer(ms, () => void job.write('tick')))
+        await step.run(name, () => clock.sleep(1_000))
+        for (const timer of timers) timer.cancel()
+        await job.write(name)
+        await step.sleep(`after ${name}`, 5_000)
+      }
+    })
+    expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('tick tick a tick tick b')
+  }),
+)
+
+test.each([false, true])('what a handler writes beside a step outlasts its retry (%s)', inAll =>
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    queue.worker(async (job, { step }) => {
+      const work = async ({ attempt }: { attempt: number }): Promise<void> => {
+        await clock.sleep(1_000)
+        if (attempt === 1) throw new Error('failed')
+      }
+      const header = async (): Promise<void> => {
+        await clock.sleep(300)
+        await job.write('header')
+      }
+      const running = step.run('work', work, { attempts: 2, ...quick })
+      await (inAll ? Promise.all([running, header()]) : header())
+      await running
+      await job.write('body')
+      await step.sleep('pause', 5_000)
+    })
+    expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('header body')
+  })(),
 )
 
 test(
-  "an unmarked job repeats no value that it wrote while a step's result was being stored",
+  "a job repeats no value that it wrote while a step's result was being stored",
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', quick)
     const job = await queue.add('job', {})
     let calls = 0
-    queue.worker(
-      inMode('unmarked', async ({ write }, { step }) => {
-        const done = Promise.withResolvers<void>()
-        const first = step.run('first', () => clock.sleep(100).then(done.resolve))
-        await Promise.race([done.promise, first])
-        await clock.sleep(0.001)
-        void write('once')
-        await step.run('second', async () => {
-          await clock.sleep(100)
-          if (++calls === 1) throw new Error('again')
-        })
-      }),
-    )
+    queue.worker(async ({ write }, { step }) => {
+      const done = Promise.withResolvers<void>()
+      const first = step.run('first', () => clock.sleep(100).then(done.resolve))
+      await Promise.race([done.promise, first])
+      await clock.sleep(0.001)
+      void write('once')
+      await step.run('second', async () => {
+        await clock.sleep(100)
+        if (++calls === 1) throw new Error('again')
+      })
+    })
     expect(await textOf(queue, job.id)).toBe('once')
   }),
 )

@@ -218,7 +218,7 @@ test(
 )
 
 test(
-  'output is written once beside steps, and refused from a callback',
+  'output is written once beside steps, also from a callback',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q')
     let runs = 0
@@ -232,13 +232,9 @@ test(
       await step.run('answer', () => clock.sleep(100))
     })
     const job = await queue.add('a', 1)
-    await expect(job.waitUntilFinished()).rejects.toThrow('move it into step.run')
     const values: unknown[] = []
-    const read = async () => {
-      for await (const { value } of queue.output(job.id)) values.push(value)
-    }
-    await read().catch(() => {})
-    expect(values).toEqual(['start 1', '1000 2', '2000 3'])
+    for await (const { value } of queue.output(job.id)) values.push(value)
+    expect(values).toEqual(['start 1', '1000 2', '2000 3', 'token'])
   }),
 )
 
@@ -387,17 +383,14 @@ test.for([0, 5_000])('a renamed wait gets a signal that is sent after %i ms, onc
   })(),
 )
 
-test.for([0, 500])('an ignored refusal and a write beside a step fail after %i ms', ms =>
+test.for([0, 500])('an ignored refusal fails the job after %i ms', ms =>
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', { attempts: 1 })
-    queue.worker(async (job, { step }) => {
-      if (job.name === 'invoke') void step.invoke('mail', queue, 1, { attempts: -1 })
-      const running = step.run('x', () => clock.sleep(ms))
-      if (job.name === 'write') await clock.sleep(250).then(() => job.write(1))
-      await running
+    queue.worker(async (_, { step }) => {
+      void step.invoke('mail', queue, 1, { attempts: -1 })
+      await step.run('x', () => clock.sleep(ms))
     })
     await expect((await queue.add('invoke', 1)).waitUntilFinished()).rejects.toThrow('attempts')
-    await expect((await queue.add('write', 1)).waitUntilFinished()).rejects.toThrow('job.write')
   })(),
 )
 

@@ -517,8 +517,8 @@ test(
     const startMs = world.clock.wallMs()
     await (await queue.add('a', 1)).waitUntilFinished()
     expect(effects).toEqual(['card', 'invoice', 'charge', 'mail', 'unlock', 'charge', 'charge'])
-    // No replay has waited for `unlock` to begin where it did at first.
-    expect(world.clock.wallMs() - startMs).toBeLessThan(1_000)
+    // `mail` may have lost a race, so the last two runs each wait a second for `unlock`.
+    expect(Math.floor((world.clock.wallMs() - startMs) / 1_000)).toBe(2)
   }),
 )
 
@@ -772,5 +772,25 @@ test(
     for (const job of [lost, slow]) await queue.signal(job.id, 'go')
     expect(await slow.waitUntilFinished({ timeoutMs: 70_000 })).toBe('quote')
     expect((await queue.getJob(lost.id))?.held).toEqual({ step: 'quote', reason: 'missing' })
+  }),
+)
+
+test(
+  'the failures of a step with attempts count like those of its job, until it succeeds',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('orders')
+    const send = ({ attempt }: { attempt: number }) =>
+      attempt > 3 || Promise.reject(new Error('down'))
+    queue.worker(async (_, { step }) => {
+      await step.run('send', send, { attempts: 50, backoff: { type: 'fixed', delay: 60_000 } })
+      await step.sleep('rest', 3_600_000)
+    })
+    await queue.addBulk([1, 2].map(data => ({ name: 'a', data })))
+    await clock.sleep(30_000)
+    const failing = { retrying: 2, totals: { failed: 2 }, lastError: { error: 'down' } }
+    expect(await queue.getSummary()).toMatchObject(failing)
+    await clock.sleep(600_000)
+    const over = { retrying: 0, totals: { failed: 6 }, counts: { suspended: 2 } }
+    expect(await queue.getSummary()).toMatchObject(over)
   }),
 )

@@ -6,7 +6,7 @@ import { nodeClock } from '@klamm/base/node'
 import type { JobDetails, Steps } from '@klamm/client'
 import { errorClasses, interpret } from './handler.ts'
 import { type Event, eventsOf, type History, isEnd, type Run } from './history.ts'
-import { changeOf, type ErrorKind, partsIn } from './programs.ts'
+import { changeOf, type ErrorKind, type Part, partsIn } from './programs.ts'
 import type { Edit } from './scenario.ts'
 
 /** `output` has the values that are not void. */
@@ -23,6 +23,7 @@ export async function checkJob(
   checkCalls(history)
   const held = JSON.stringify(job.held)
   history.must('EXACT-6', job.finishedAt !== undefined, `the job stays ${job.state}, held: ${held}`)
+  checkForgotten(history, job)
   checkUndos(history, job)
   checkOutput(history, job, output)
   await checkResult(history, job)
@@ -54,14 +55,35 @@ function isLastingEnd(event: Event): boolean {
   return isEnd(event) && changeOf(event.name) === undefined
 }
 
+/**
+ * The events without those of probes: runs of a retry that end before they get the retried step's
+ * end, and call no other function. Nothing builds on the path that they take.
+ */
+function decisiveEvents({ runs, events }: History): Event[] {
+  const failed = new Set<string>()
+  const probes = new Set<Run>()
+  for (const run of runs) {
+    const has = (is: Event['is'], name?: string): boolean => eventsOf(run, is, name).length > 0
+    const isOpen = (name: string): boolean =>
+      has('begin', name) && !has('resolved', name) && !has('rejected', name)
+    const callsOthers = eventsOf(run, 'call').some(({ name }) => !failed.has(name))
+    if ([...failed].some(isOpen) && !callsOthers && !has('returned') && !has('threw'))
+      probes.add(run)
+    if (has('threw')) for (const { name } of eventsOf(run, 'rejected')) failed.add(name)
+  }
+  return events.filter(({ run }) => !probes.has(run))
+}
+
 /** Each run gets a prefix of one sequence of ends. */
 function checkOrder(history: History): void {
+  // After a repeated failure, a replay outlasts a long await only for the winner of a race.
+  if (partsIn(history.program.parts).some(part => Object(part).awaits === 'later')) return
   const sequence: Event[] = []
   const counts = new Map<Run, number>()
-  for (const event of history.events) {
+  for (const event of decisiveEvents(history)) {
     if (event.is === 'threw' && history.program.onError === 'retry') {
-      // The next attempt repeats failed steps.
-      const failure = sequence.findIndex(({ is }) => is === 'rejected')
+      // The next attempt repeats failed steps. From the first one on, only the winners must stay.
+      const failure = sequence.findIndex(({ name }) => history.firsts.has(`rejected ${name}`))
       if (failure >= 0) sequence.length = failure
     }
     if (!isLastingEnd(event)) continue
@@ -75,14 +97,29 @@ function checkOrder(history: History): void {
   }
 }
 
-/** A part without failed steps keeps its value, also over the attempts of the job. */
+function mayFail(part: Part): boolean {
+  return 'parts' in part ? part.is !== 'keep' && part.parts.some(mayFail) : !!Object(part).fails
+}
+
+/** A part whose value depends on no failure keeps it, also over the attempts of the job. */
 function checkWinners(history: History): void {
+  const events = decisiveEvents(history)
   for (const part of partsIn(history.program.parts)) {
-    const mayFail = partsIn([part]).some(each => 'fails' in each && each.fails)
-    if (mayFail && history.program.onError === 'retry') continue
-    const ends = eventsOf(history, 'parts' in part ? 'joined' : 'resolved', part.name)
+    if (mayFail(part) && history.program.onError === 'retry') continue
+    const ends = eventsOf({ events }, 'parts' in part ? 'joined' : 'resolved', part.name)
     const texts = [...new Set(ends.map(({ text }) => text))]
     history.must('EXACT-1', texts.length < 2, `${part.name} was ${texts.join(' and then ')}`)
+  }
+}
+
+function forgottenSteps({ program }: History): Part[] {
+  return partsIn(program.parts).flatMap(part => (part.is === 'forget' ? part.parts : []))
+}
+
+function checkForgotten(history: History, job: JobDetails): void {
+  for (const { name } of job.state === 'completed' ? forgottenSteps(history) : []) {
+    const isStored = job.steps?.some(step => step.name === name && step.value !== undefined)
+    history.must('EXACT-9', !!isStored, `the job has completed without the result of ${name}`)
   }
 }
 
@@ -112,6 +149,7 @@ function checkRemovals(history: History): void {
   history.must('EXACT-2', behind.size === 0, `${[...behind]} ended without the unlisted step`)
   if (history.isInterrupted) return
   const throws = [...eventsOf(history, 'threw'), ...eventsOf(history, 'bug')]
+  for (const { name } of forgottenSteps(history)) throws.push(...eventsOf(history, 'failed', name))
   for (const { number, attemptsMade } of history.runs) {
     const allowed = throws.filter(({ run }) => run.number < number).length
     history.must('EXACT-2', attemptsMade <= allowed, `run ${number} follows a used attempt`)
@@ -194,11 +232,7 @@ function checkUndos(history: History, job: JobDetails): void {
   must(`${undone.filter(name => ended.includes(name))}` === `${expected}`, `undone: ${undone}`)
 }
 
-function isRefused({ error }: JobDetails): boolean {
-  return error?.includes('job.write') === true
-}
-
-/** A value is in the output as often as one run writes it, or it fails the job in its first run. */
+/** A value is in the output as often as one run writes it, and no write fails the job. */
 function checkOutput(history: History, job: JobDetails, output: readonly unknown[]): void {
   const must = history.must.bind(history, 'EXACT-5')
   const steps = partsIn(history.program.parts).flatMap(part => ('parts' in part ? [] : [part]))
@@ -210,24 +244,13 @@ function checkOutput(history: History, job: JobDetails, output: readonly unknown
     const written = last && eventsOf(last.run, 'write', name).filter(e => e.index < last.index)
     must(times >= (written?.length ?? 0), `the output lacks the value of ${name}`)
   }
-  if (!isRefused(job)) return
-  const abort = eventsOf(history, 'aborted').findLast(({ text }) => text === 'UnrecoverableError')
-  const before = abort?.run.events.filter(({ index }) => index < abort.index) ?? []
-  const { name = '' } = eventsOf({ events: before }, 'write').at(-1) ?? {}
-  const step = steps.find(each => each.name === name)
-  const isLimited = partsIn(history.program.parts).some(
-    part => part.is === 'limit' && partsIn([part]).some(each => each === step),
-  )
-  const followsAwait = step?.writes === 'before' && (step.awaits !== undefined || isLimited)
-  must(followsAwait, `the value of ${name} was refused, though it follows no await`)
-  const isReplayed = eventsOf(history, 'resolved', name).length > 0
-  must(!isReplayed, `the value of ${name} was refused only in a replay`)
+  must(!job.error?.includes('job.write'), `a write has failed the job: ${job.error}`)
 }
 
 /** Compares the job's end with a run in memory, where steps are promises and nothing else. */
 async function checkResult(history: History, job: JobDetails): Promise<void> {
   const last = history.events.findLast(({ is }) => is === 'returned' || is === 'threw')
-  if (job.state === 'cancelled' || isRefused(job)) return
+  if (job.state === 'cancelled') return
   history.must('EXACT-6', last !== undefined, `the job has died of: ${job.error}`)
   const open = new Map<string, PromiseWithResolvers<unknown>>()
   const begin = (name: string) => open.set(name, Promise.withResolvers()).get(name)?.promise

@@ -31,6 +31,11 @@ export interface World {
   write(value: string): unknown
 }
 
+interface Scope extends World {
+  /** The errors that `keep` has caught. */
+  readonly kept: unknown[]
+}
+
 /** Those of one process. As after minifying, their names and their source tell nothing. */
 export function errorClasses(): ErrorClasses {
   const subclass = (Base: ErrorClasses[ErrorKind]) => class e extends Base {}
@@ -38,11 +43,13 @@ export function errorClasses(): ErrorClasses {
   return { Declined, Expired: subclass(Declined), Unlisted: subclass(Error), RangeError }
 }
 
-export async function interpret(program: Program, world: World): Promise<string[]> {
+export async function interpret(program: Program, given: World): Promise<string[]> {
+  const world: Scope = { ...given, kept: [] }
   const results: string[] = []
   for (const part of program.parts) {
     try {
       results.push(await evaluate(part, world))
+      if (world.kept.length > 0) throw world.kept[0]
     } catch (error) {
       const text = textOfError(error, world)
       results.push(text)
@@ -56,14 +63,14 @@ export async function interpret(program: Program, world: World): Promise<string[
   return results
 }
 
-async function evaluate(part: Part, world: World): Promise<string> {
+async function evaluate(part: Part, world: Scope): Promise<string> {
   if (!('parts' in part)) return await take(part, world)
   const text = await join(part, world)
   world.note({ is: 'joined', name: part.name, text })
   return text
 }
 
-async function join({ is, parts }: Group, world: World): Promise<string> {
+async function join({ is, parts }: Group, world: Scope): Promise<string> {
   const each = (i: number): Promise<string> => evaluate(parts[i] as Part, world)
   const caught = (error: unknown): string => textOfError(error, world)
   switch (is) {
@@ -71,6 +78,14 @@ async function join({ is, parts }: Group, world: World): Promise<string> {
       return `${await each(0)}, ${await each(1)}`
     case 'catch':
       return await each(0).catch(async error => `${caught(error)}, ${await each(1)}`)
+    case 'keep':
+      await each(0).catch(error => world.kept.push(error))
+      return 'tried'
+    case 'rethrow':
+      return await each(0).catch(error => each(1).then(() => Promise.reject(error)))
+    case 'forget':
+      void begin(parts[0] as Step, world)
+      return 'forgotten'
     case 'finally':
       return await each(0).finally(() => each(1))
     case 'branch':

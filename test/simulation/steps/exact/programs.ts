@@ -15,8 +15,11 @@ export type Change = (typeof changes)[number]
 
 export type Step = {
   readonly name: string
-  /** An ordinary await comes first, whose length differs from run to run or is long in all. */
-  readonly awaits?: 'varying' | 'slow' | undefined
+  /**
+   * An ordinary await comes first. Its length differs from run to run, is long in all, is below a
+   * second, or differs only in the `later` attempts.
+   */
+  readonly awaits?: 'varying' | 'slow' | 'short' | 'later' | undefined
   /** The handler writes output right before the step, or right after it. */
   readonly writes?: 'before' | 'after' | undefined
 } & (
@@ -42,7 +45,8 @@ export interface Group {
   /**
    * `branch` runs its second or third part, depending on the value of the first. `loop` tries its
    * step three times. `changed` has a step that not all builds have, and then the part whose value
-   * it takes.
+   * it takes. `keep` catches an error, which the handler throws after that top-level part.
+   * `rethrow` runs its second part in a `catch`, and throws again. `forget` lacks the await.
    */
   readonly is:
     | (typeof joins)[number]
@@ -52,6 +56,9 @@ export interface Group {
     | 'loop'
     | 'limit'
     | 'changed'
+    | 'keep'
+    | 'rethrow'
+    | 'forget'
   readonly name: string
   readonly parts: readonly Part[]
 }

@@ -2,6 +2,7 @@
 
 import { seededRandom } from '@klamm/base'
 import { type Part, type Program, programBesideFailure, programOf } from './programs.ts'
+import { programWithoutAwait, programWithRace } from './retry-programs.ts'
 
 /** `close` does not wait for running jobs. */
 const interruptions = ['deploy', 'kill', 'close', 'broker'] as const
@@ -54,6 +55,18 @@ export function scenarioWith(edit: Edit, seed: number, jobs: number): Scenario {
   const random = seededRandom(`${seed} rename`)
   const renamed = scenario.programs.map(([id]) => [id, programBesideFailure(random)] as const)
   return { ...scenario, programs: renamed, changeMs: 60_000 }
+}
+
+const generators = { races: programWithRace, 'forgotten awaits': programWithoutAwait }
+export type Family = keyof typeof generators
+export const families = Object.keys(generators) as Family[]
+
+/** For handlers of one kind, whose steps no deploy changes. */
+export function scenarioOfFamily(family: Family, seed: number, jobs: number): Scenario {
+  const random = seededRandom(`${seed} ${family}`)
+  const programOfJob = (_: unknown, i: number) => [`job-${i}`, generators[family](random)] as const
+  const programs = Array.from({ length: jobs }, programOfJob)
+  return { ...scenarioOf(seed), programs, longestMs: 20_000, changeMs: 150_000 }
 }
 
 /** Removes jobs, interruptions and parts of handlers for as long as the scenario fails. */

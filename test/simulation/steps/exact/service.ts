@@ -9,7 +9,7 @@ import { limiter } from '../limiter.ts'
 import { inMode } from '../modes.ts'
 import { errorClasses, interpret } from './handler.ts'
 import { eventsOf, type History, type Note, type Run } from './history.ts'
-import { type Change, changeOf, partsIn } from './programs.ts'
+import { type Change, changeOf, partsIn, type Step } from './programs.ts'
 import type { Edit, Scenario } from './scenario.ts'
 
 export const queueName = 'orders'
@@ -152,7 +152,10 @@ export class Service {
       limit: this.#limit,
       has: name => (hasPatches ? isOnBranch(name) : has.some(change => change === changeOf(name))),
       calls: name => eventsOf(history, 'call', name).length,
-      pause: how => this.#pause(how === 'slow' ? slowMs : this.#lengthOfAwait(random), random),
+      pause: how =>
+        how === 'later' && eventsOf(history, 'threw').length === 0
+          ? Promise.resolve()
+          : this.#pause(this.#lengthOfAwait(how, random), random),
       sleep: ms => this.#clock.sleep(ms),
       write: value => job.write(value),
     })
@@ -167,7 +170,9 @@ export class Service {
   }
 
   /** Undefined for some microtasks. */
-  #lengthOfAwait(random: Random): number | undefined {
+  #lengthOfAwait(how: Step['awaits'], random: Random): number | undefined {
+    if (how === 'slow') return slowMs
+    if (how === 'short') return random.chance(0.3) ? undefined : random.pick([1, 20, 400])
     if (random.chance(0.06)) return random.pick([12_000, slowMs, this.#outside.scenario.longestMs])
     return random.chance(0.3) ? undefined : random.pick([0, 1, 20, 90, 1_500])
   }

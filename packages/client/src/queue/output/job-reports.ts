@@ -5,7 +5,7 @@ import { Buffer } from 'node:buffer'
 import { outputLimits } from '@klamm/protocol/job-output'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
-import { hasCode, UnrecoverableError } from '../errors/errors.ts'
+import { hasCode } from '../errors/errors.ts'
 import { asError } from '../errors/thrown.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { base64Of } from '../store/job-format.ts'
@@ -81,12 +81,7 @@ export class JobReports {
     const { id } = this.#held.job
     const bytes = this.#store.format.output.encode(value, id, outputLimits.valueBytes)
     const hash = place.step === undefined ? hashOf(bytes) : ''
-    // Only a repeat of the handler's own call is accepted at an ambiguous place.
-    const own = place.isAmbiguous ? { ...place, isBeside: false } : place
-    const call = { text: base64Of(bytes), hash, place: own }
-    const values = this.#replay.output.take(call)
-    if (place.isAmbiguous && values.includes(call)) this.#host.onFailure(unmatchedOutputError(id))
-    else this.#append(values)
+    this.#append(this.#replay.output.take({ text: base64Of(bytes), hash, place }))
     return this.#writer.room()
   }
 
@@ -175,14 +170,6 @@ export class JobReports {
     const message = `the log of job ${this.#held.job.id} is full: ${limit}`
     this.#host.onError(new KafkaError('MESSAGE_TOO_LARGE', message))
   }
-}
-
-function unmatchedOutputError(id: string): Error {
-  return new UnrecoverableError(
-    `job ${id}: job.write was called outside steps, from a callback or after an await, while a ` +
-      'step was open, so a replay could not match it; move it into step.run, and bind a listener ' +
-      'there with AsyncResource.bind',
-  )
 }
 
 function replayOf(marks: readonly Marks[]): {

@@ -102,7 +102,7 @@ export class OutputReplay {
     if (mayRepeat && this.#left > 0 && this.#own.take(hash)) {
       return --this.#left === 0 ? this.settle() : []
     }
-    if (isReplaying && isOwn && this.#during.take(hash)) return []
+    if ((isReplaying || place.isLoose) && isOwn && this.#during.take(hash)) return []
     if (!isReplaying || this.#left === 0) return [...this.settle(), call]
     if (!isOwn) return [call]
     this.#held.push(call)

@@ -14,7 +14,7 @@ export interface WritePlace {
   /** A step is open, so a replay may make this call after later ends. */
   readonly isConcurrent?: boolean
   /** A step is open, and the call has followed an ordinary await or an event. */
-  readonly isAmbiguous?: boolean
+  readonly isLoose?: boolean
   /** Such a call while a step's function runs. A replay that skips the function may not make it. */
   readonly isBeside?: boolean
 }

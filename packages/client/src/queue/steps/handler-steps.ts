@@ -24,10 +24,11 @@ import { RunFailures } from './run-failures.ts'
 import type { Run } from './run-parts.ts'
 import { type SignalReader, withReader } from './signal-readers.ts'
 import { StepCall, type Work } from './step-call.ts'
-import { originStep, runningStep, stepError, warnOfInnerWait } from './step-function.ts'
+import { awaitWith, originStep, runningStep, stepError, warnOfInnerWait } from './step-function.ts'
 import type { JobMethods, StepHistory, StepHost, StepRequest } from './step-host.ts'
 import { StepTurns } from './step-turns.ts'
 import { unlistedClassIn } from './stored-errors.ts'
+import { UnawaitedSteps } from './unawaited-steps.ts'
 import { UndoRun } from './undo-run.ts'
 
 const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
@@ -46,7 +47,7 @@ export class HandlerSteps implements Run {
   readonly places: ReportPlaces = new ReportPlaces(this)
   readonly turns: StepTurns
   readonly failures: RunFailures = new RunFailures(this)
-  readonly unobserved: Set<StepCall> = new Set()
+  readonly unawaited: UnawaitedSteps = new UnawaitedSteps()
   readonly undo: UndoRun | undefined
   #slots: LimiterSlots | undefined
   /** The arguments of `onRunEnd`. */
@@ -147,11 +148,13 @@ export class HandlerSteps implements Run {
 
   /**
    * Call when the handler has returned, and await it before the result ends the attempt. Rejects
-   * with the refusal of a `step.invoke` that the handler has ignored.
+   * with the error of a step that the handler has not awaited.
    */
   async returned(): Promise<void> {
     const { machine, turns } = this
     if (!this.#isRunning()) return await this.#replaced
+    // The end of one step may lead to the next.
+    for (let rest = this.#unawaited(); rest !== undefined; rest = this.#unawaited()) await rest
     if (!machine.returned()) await turns.completion()
     // An undo must not overtake its step, and a cancellation may be on its way.
     const isAwaited = ({ isRunning, request }: StepCall): unknown =>
@@ -159,8 +162,7 @@ export class HandlerSteps implements Run {
     if ([...machine.calls.values()].some(isAwaited)) await turns.drain()
     for (const call of machine.complete()) call.start()
     this.close()
-    for (const call of this.unobserved) if (call.kind !== 'invoke') call.reportIfFailed()
-    const ignored = [...this.unobserved].filter(({ kind }) => kind === 'invoke')
+    const ignored = [...this.unawaited.unobserved].filter(({ kind }) => kind === 'invoke')
     for (const call of ignored) await call.checked
     const refusal = this.failures.ignoredRefusal(ignored)
     if (refusal === undefined) return
@@ -245,6 +247,19 @@ export class HandlerSteps implements Run {
     machine.ignored()
     turns.next()
     return new Promise(() => {})
+  }
+
+  /** Like an await of the handler, it never settles if the run ends. */
+  #unawaited(): Promise<void> | undefined {
+    if (this.machine.aborted !== undefined) return undefined
+    return this.unawaited.outcome()?.then(
+      // The code after those steps gets a turn to call further ones.
+      () => this.turns.track(this.clock.sleep(0)),
+      async (error: unknown) => {
+        await this.threw(error)
+        throw error
+      },
+    )
   }
 
   /** Waits for the running functions, unless one may never get its answer. */
@@ -337,9 +352,9 @@ export class HandlerSteps implements Run {
     const call = new StepCall(this, request, work, runningStep(this))
     if (!call.isInner) this.places.atStep()
     if (call.kind === 'invoke' || !call.isInner) {
-      this.unobserved.add(call)
-      onObserved(call.answer.promise, () => {
-        this.unobserved.delete(call)
+      this.unawaited.called(call)
+      onObserved(call.answer.promise, handlesError => {
+        this.unawaited.observed(call, handlesError)
         if (call.isInner || call.isSettled || runningStep(this) === undefined) return
         machine.awaitedInside()
         this.turns.next()
@@ -348,6 +363,7 @@ export class HandlerSteps implements Run {
     if (!this.onActivity()) return this.refusal()
     if (machine.phase === 'running') this.turns.begun()
     if (machine.aborted !== undefined) return this.refusal()
+    if (call.outer !== undefined && call.kind === 'run') awaitWith(call.outer, call.answer.promise)
     try {
       this.#check(call)
       this.#begin(call)

@@ -65,7 +65,6 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   waits: readonly StepWait[] = []
   heldAt: StepHold | undefined
   methods: JobMethods | undefined
-  warn: AttemptSteps['warn']
   readonly wakeJob: AttemptSteps['wakeJob']
   readonly #settings: ReplaySettings
   readonly #ends: StepEnds

@@ -28,17 +28,16 @@ export class ReportPlaces {
 
   /** Completes the place of a call outside steps, and sends it. */
   report(place: WritePlace, send: (place: WritePlace) => Promise<void>): Promise<void> {
-    const { machine, turns, unobserved, history } = this.#run
+    const { machine, turns, unawaited } = this.#run
     const isConcurrent = machine.hasOpenCalls
     // A step that the handler has yet to await might as well be open.
-    const mayBeOpen = isConcurrent || unobserved.size > 0
+    const mayBeOpen = isConcurrent || unawaited.unobserved.size > 0
     const isLoose = mayBeOpen && !this.#isAtStep && !place.isBehind
     const sent = send({
       ...place,
       isPrompt: turns.isReacting && this.#isAtStep,
       isConcurrent,
-      // Such a write was allowed when an unmarked job began, so it must not fail that job.
-      isAmbiguous: isLoose && !history.isUnmarked,
+      isLoose,
       isBeside: isLoose && this.runningFunctions > 0,
       // An ordinary await can move a stored call past further ends, and may end in the turn of one.
       mayBeBehind: true,

@@ -9,6 +9,7 @@ import type { RunFailures } from './run-failures.ts'
 import type { StepCall } from './step-call.ts'
 import type { StepHistory, StepHost } from './step-host.ts'
 import type { StepTurns } from './step-turns.ts'
+import type { UnawaitedSteps } from './unawaited-steps.ts'
 import type { UndoRun } from './undo-run.ts'
 
 /** It also stands for the run in `runningStep`. */
@@ -21,8 +22,7 @@ export interface Run {
   readonly places: ReportPlaces
   readonly turns: StepTurns
   readonly failures: RunFailures
-  /** The calls whose promises no code has looked at. */
-  readonly unobserved: ReadonlySet<StepCall>
+  readonly unawaited: UnawaitedSteps
   /** Undefined until the handler calls `step.withLimit`. */
   readonly slots: LimiterSlots | undefined
   /** Set if this run undoes the job. */

@@ -4,7 +4,6 @@
 import { AsyncResource } from 'node:async_hooks'
 import type { Timer } from '@klamm/base/env'
 import type { JobStep } from '@klamm/protocol/jobs'
-import { warnOnce } from '../../warn-once.ts'
 import { errorFields, errorText, isUnrecoverable } from '../errors/thrown.ts'
 import type { StepContext } from '../types/flow-types.ts'
 import type { Call } from './core/run-machine.ts'
@@ -44,7 +43,8 @@ export class StepCall implements Call {
   #controller: AbortController | undefined
   /** Its latest try, which is dropped with its answer. */
   #task: Promise<void> | undefined
-  #hasReturned = false
+  /** Set if the job awaits it in place of the handler. */
+  #adopter: PromiseWithResolvers<void> | undefined
   #failure: { readonly thrown: unknown } | undefined
   #checked: Promise<unknown> | undefined
   #begun: Promise<void> | undefined
@@ -95,18 +95,14 @@ export class StepCall implements Call {
     return Promise.resolve(this.#task)
   }
 
-  /** Call if the handler has returned without awaiting it. Its function may still be running. */
-  reportIfFailed(): void {
-    const { host, unobserved } = this.#run
-    const report = (): void => {
-      if (this.#hasReturned || this.#stored?.endedAt !== undefined || !unobserved.has(this)) return
-      const own = this.#failure && errorText(errorFields(this.#failure.thrown))
-      const error = own ?? this.#stored?.error
-      const { warn = text => warnOnce('KLAMM_STEP_IGNORED', text) } = host
-      if (error === undefined) return
-      warn(`the step ${this.name} lacks an await, so its job has ignored its error: ${error}`)
-    }
-    this.tried.then(report, report)
+  /**
+   * Call if the handler has returned without awaiting it. A later error goes only to the result:
+   * in the handler's code it would be an unhandled rejection, which ends the process.
+   */
+  adopt(): Promise<unknown> {
+    if (this.#isSettled) return this.answer.promise
+    this.#adopter = Promise.withResolvers()
+    return this.#adopter.promise
   }
 
   /** Call with its row when it begins, and with its end. */
@@ -162,13 +158,15 @@ export class StepCall implements Call {
   /** For a call that the machine has not admitted. */
   refuse(thrown: unknown): void {
     this.#failure = { thrown }
+    this.#isSettled = true
     this.answer.reject(thrown)
   }
 
   reject(error: unknown): void {
     if (!this.#run.machine.failed(this)) return
     this.#settled()
-    this.answer.reject(error)
+    const receiver = this.#adopter ?? this.answer
+    receiver.reject(error)
   }
 
   abort(reason: unknown): void {
@@ -184,7 +182,9 @@ export class StepCall implements Call {
 
   #settled(): void {
     this.#isSettled = true
-    if (!this.isInner) this.#run.places.atStep()
+    if (this.isInner) return
+    this.#run.places.atStep()
+    this.#run.unawaited.ended()
   }
 
   #resolve(value: unknown): void {
@@ -193,6 +193,7 @@ export class StepCall implements Call {
     this.#settled()
     this.#task = undefined
     this.answer.resolve(value)
+    this.#adopter?.resolve()
   }
 
   async #read(step: JobStep): Promise<void> {
@@ -267,7 +268,6 @@ export class StepCall implements Call {
         this.#controller = new AbortController()
         try {
           value = await callStep(work, settings, this.#controller)
-          this.#hasReturned = true
         } finally {
           this.#controller = undefined
           places.runningFunctions -= 1

@@ -1,9 +1,10 @@
 // Calls the function of `step.run`, with its timeout and abort signal, and tells whether code runs
-// inside such a function. Job threads import this file, so it imports only types from the client.
+// inside such a function. Job threads import this file, so it imports almost nothing from the client.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Clock } from '@klamm/base/env'
 import { warnOnce } from '../../warn-once.ts'
+import { onObserved } from '../common/observed.ts'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
 
 export interface StepSettings {
@@ -28,6 +29,8 @@ export interface Running {
   owner: object | undefined
   /** The former `owner`, while the function goes on after its timeout. */
   abandonedBy?: object | undefined
+  /** The promises of its inner steps that no code has looked at. */
+  unobserved?: Set<Promise<unknown>> | undefined
 }
 
 const running = new AsyncLocalStorage<Running>()
@@ -48,6 +51,12 @@ export function originStep(runKey: symbol): Running | undefined {
 /** Whether the current code belongs to a function of `owner` that goes on after its timeout. */
 export function isAbandoned(owner: object): boolean {
   return running.getStore()?.abandonedBy === owner
+}
+
+/** Unless code awaits this inner step, the outer one ends with it, and fails with it. */
+export function awaitWith(outer: Running, inner: Promise<unknown>): void {
+  outer.unobserved = (outer.unobserved ?? new Set()).add(inner)
+  onObserved(inner, () => outer.unobserved?.delete(inner))
 }
 
 export function warnOfInnerWait(method: string, outer: string): void {
@@ -85,8 +94,12 @@ export async function callStep(
         })
       }
       const context = { signal: controller.signal, attempt }
+      const end = (value: unknown): void => {
+        if (!step.unobserved?.size) resolve(value)
+        else Promise.all([...step.unobserved]).then(() => resolve(value), reject)
+      }
       Promise.resolve(running.run(step, work, context))
-        .then(resolve, reject)
+        .then(end, reject)
         .then(() => {
           if (step.abandonedBy !== undefined && --runningCount === 0) running.disable()
           step.abandonedBy = undefined

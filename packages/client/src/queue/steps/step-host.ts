@@ -122,8 +122,6 @@ export interface StepHost {
   rerun(patienceMs: number): Promise<void>
   /** Fails the attempt for good, whatever the handler does. */
   halt(message: string): void
-  /** Logs, also after the attempt. A thread lacks it, because its port is closed by then. */
-  warn?: ((message: string) => void) | undefined
   /** Call before the handler's error ends the attempt. */
   judge(verdict: Verdict): void
 }

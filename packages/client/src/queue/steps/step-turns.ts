@@ -138,9 +138,9 @@ export class StepTurns {
     }
     if (this.#waitsForSlot(name)) return
     const hold = machine.timedOut()
-    if (hold === undefined && !machine.isBusy) this.#run.skipped()
     if (hold === undefined) return
-    if (undo?.isHopeless) undo.endReplay()
+    if (hold === 'skipped') this.#run.skipped()
+    else if (undo?.isHopeless) undo.endReplay()
     else this.#run.hold(hold)
   }
 
@@ -204,6 +204,7 @@ export class StepTurns {
     } else if (effect.type === 'busy') this.#endPause()
     else if (effect.type === 'idle') this.#suspendSoon()
     else if (effect.type === 'abandon') this.#run.suspend()
+    else if (effect.type === 'rerun') this.#run.rerun(effect.step, this.#run.history.patienceMs)
     else if (effect.type === 'release') this.#run.release()
     else if (effect.type === 'complete') this.#onComplete?.()
   }

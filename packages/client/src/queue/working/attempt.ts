@@ -97,7 +97,6 @@ export class Attempt<Data, Result> implements Holder {
     const { store, host, wakeJob, worker } = this.#context
     this.#steps ??= new JobSteps(store, host, this.held, wakeJob, worker.replay)
     this.#steps.output = this.#output
-    this.#steps.warn ??= message => worker.warnings.ignored(message, this.held.job.id)
     this.#steps.methods ??= this.#methods
     return this.#steps
   }

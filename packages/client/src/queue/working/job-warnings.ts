@@ -15,7 +15,7 @@ export class JobWarnings {
   readonly #queue: string
   readonly #hasListener: () => boolean
   /** Each has its own, so that many retries cannot hide a dead job. */
-  readonly #throttles: Readonly<Record<'failed' | 'dead' | 'ignored', ReturnType<typeof byCause>>>
+  readonly #throttles: Readonly<Record<'failed' | 'dead', ReturnType<typeof byCause>>>
   readonly #postponed: LogThrottle
 
   constructor({ env }: ClientCore, queue: string, hasListener: () => boolean) {
@@ -24,7 +24,7 @@ export class JobWarnings {
     this.#log = env.log
     this.#queue = queue
     this.#hasListener = hasListener
-    this.#throttles = { failed: throttle(), dead: throttle(), ignored: throttle() }
+    this.#throttles = { failed: throttle(), dead: throttle() }
   }
 
   /** The failure itself is not logged if the worker has a listener for `failed`. */
@@ -47,12 +47,6 @@ export class JobWarnings {
       const job = { queue: this.#queue, job: name, jobId: id, attempt: attemptsMade + 1 }
       this.#log.warn(message, { ...job, stack: stackText(fields) ?? errorText(fields), suppressed })
     })
-  }
-
-  ignored(message: string, jobId: string): void {
-    this.#throttles.ignored(message, suppressed =>
-      this.#log.warn(message, { queue: this.#queue, jobId, suppressed }),
-    )
   }
 
   postponed({ message }: Pick<Error, 'message'>): void {

@@ -27,6 +27,13 @@ export function besideFailures(steps: readonly JobStep[]): JobStep[] {
   return movable.filter(step => step.error === undefined && !caused.has(step))
 }
 
+/** The movable steps that began right after a repeated failure, and those that have followed them. */
+export function followersOfFailures(steps: readonly JobStep[]): Set<JobStep> {
+  const ends = new Set(steps.map(({ order }) => order))
+  const movable = steps.filter(({ mayMove }) => mayMove)
+  return chainFrom(movable, ({ after }) => !ends.has(after))
+}
+
 /** The movable steps that began together with this one, and those that have followed them. */
 export function followersOf(steps: readonly JobStep[], first: JobStep): Set<JobStep> {
   const movable = steps.filter(({ mayMove }) => mayMove)

@@ -77,7 +77,7 @@ function input(machine: RunMachine<Call>, command: ScriptCommand): string | unde
     continue: () => (machine.continued() ? 'wake' : 'no wake'),
     timeout: () => {
       const hold = machine.timedOut()
-      if (hold === undefined) return 'not yet'
+      if (hold === undefined || hold === 'skipped') return hold ?? 'not yet'
       return `${hold.step} is ${hold.reason}${hold.newStep ? `, and ${hold.newStep} is new` : ''}`
     },
   }

@@ -42,6 +42,8 @@ export type Effect<C> =
   /** Start these calls, and take another turn. */
   | { readonly type: 'start'; readonly calls: readonly C[] }
   | { readonly type: 'blocked'; readonly missing: Missing }
+  /** A probe has stored the end of a retried step, which the next run gets in the right place. */
+  | { readonly type: 'rerun'; readonly step: string }
   /**
    * - `idle`: only waits are open, so the job may be suspended.
    * - `abandon`: the run is aborted, and its handler awaits an answer that will not come.
@@ -105,6 +107,11 @@ export class RunMachine<C extends Call> {
   #hold: StepHold | undefined
   /** The deferred calls that have no row, and the position of each. */
   #newCalls: Map<C, number> | undefined
+  /**
+   * The search for renamed steps may let a race's loser overtake a retried step. So this run starts
+   * no other step, and the next one does without the search.
+   */
+  #isProbe = false
 
   constructor(settings: RunSettings) {
     const { steps, isRemoved, undo } = settings
@@ -113,8 +120,12 @@ export class RunMachine<C extends Call> {
     this.#isRemoved = isRemoved
     this.#undos = undo && new Map(undo.map(({ name, rank }) => [name, rank]))
     this.#isUndoing = undo !== undefined && this.missingUndo === undefined
-    if (undo === undefined)
-      this.replay.expect(besideFailures(steps).filter(({ name }) => !isRemoved?.(name)))
+    const { retries } = this.replay
+    if (retries === undefined) return
+    const beside = besideFailures(steps).filter(({ name }) => !isRemoved?.(name))
+    const hasLoser = retries.hasLoserBefore(beside)
+    this.#isProbe = undo === undefined && hasLoser && retries.unfinished !== undefined
+    if (undo === undefined && (this.#isProbe || !hasLoser)) this.replay.expect(beside)
   }
 
   get phase(): Phase {
@@ -216,7 +227,7 @@ export class RunMachine<C extends Call> {
     }
     assert(this.#undos === undefined, 'no step starts in a job that is being undone')
     this.#open.add(call)
-    const mustWait = this.replay.missing !== undefined || this.hasDeferred
+    const mustWait = this.replay.missing !== undefined || this.hasDeferred || this.#isProbe
     if (call.isInner || !mustWait) return 'start'
     if (isAdded && this.replay.missing !== undefined) {
       this.#hasInserted = true
@@ -272,6 +283,8 @@ export class RunMachine<C extends Call> {
   /** A step's function awaits another step, whose end therefore cannot wait for that function. */
   awaitedInside(): void {
     this.#leading = undefined
+    this.#isProbe = false
+    this.replay.retries?.giveUp()
   }
 
   /** The handler has a promise that will never settle. */
@@ -372,31 +385,67 @@ export class RunMachine<C extends Call> {
       return { type: (isAnswerDue || this.#hasIgnored) && !this.isBusy ? 'abandon' : 'none' }
     }
     const isInserting = this.#hasInserted && (this.isBusy || this.#waiting.size > 0)
-    const isBlocked = missing !== undefined && isAnswerDue && !isInserting
+    const holder = this.replay.heldBack?.holder
+    const awaited = holder ?? missing
+    const isRetrying = awaited !== undefined && this.#isRetrying(awaited)
+    const isBlocked = awaited !== undefined && isAnswerDue && !isInserting && !isRetrying
     if (this.#parked?.length || (isBlocked && this.isStopping)) {
       return { type: this.isBusy ? 'none' : 'release' }
     }
-    if (isBlocked) return { type: 'blocked', missing }
+    if (this.#hasProbed && missing !== undefined)
+      return this.isBusy ? { type: 'busy' } : { type: 'rerun', step: missing.name }
+    if (isBlocked) return { type: 'blocked', missing: awaited }
     if (this.isBusy) return { type: 'busy' }
-    assert(isInserting || !this.replay.hasReady, 'only a missing step holds an end back')
+    const isHeldBack = isInserting || isRetrying
+    assert(isHeldBack || !this.replay.hasReady, 'only a missing step holds an end back')
     return { type: isAnswerDue ? 'idle' : 'none' }
   }
 
-  /** The run has been `blocked` for too long. Returns why to hold the job, if that is due. */
-  timedOut(): StepHold | undefined {
+  /**
+   * The run has been `blocked` for too long. Returns why to hold the job, if that is due, or
+   * `skipped` if the run no longer waits for a step that may never be called.
+   */
+  timedOut(): StepHold | 'skipped' | undefined {
+    const { heldBack, retries } = this.replay
+    if (heldBack !== undefined && retries !== undefined && this.#hold === undefined) {
+      const { holder, end } = heldBack
+      if (retries.hasLostTo(holder, end))
+        return this.isBusy ? undefined : { step: holder.name, reason: 'missing' }
+      retries.stopWaiting(holder)
+      this.#isProbe &&= retries.unfinished !== undefined
+      return 'skipped'
+    }
     const missing = this.#missing
     assert(missing !== undefined, 'only a blocked run times out')
-    assert(this.#waiting.size === 0 || this.isHeld, 'a run that is held has started no wait')
+    const mayWait = this.isHeld || retries !== undefined
+    assert(this.#waiting.size === 0 || mayWait, 'a run that is held has started no wait')
     if (this.isBusy) return undefined
     if (this.#hold !== undefined) return this.#hold
     const newStep = this.#addedStep
     const stored = this.replay.missing
+    if (stored === undefined && this.#isProbe) {
+      this.#isProbe = false
+      return 'skipped'
+    }
     // It may follow the step that is being retried, and no new step stands in its place.
-    if (stored?.mayMove && !this.#hasStandIn(stored))
-      return void this.replay.stopExpecting(followersOf(this.#settings.steps, stored))
+    if (stored?.mayMove && !this.#hasStandIn(stored)) {
+      this.replay.stopExpecting(followersOf(this.#settings.steps, stored))
+      return 'skipped'
+    }
     // If a stored step is missing too, the call need not be new: an abort can leave it unstored.
     if (newStep && this.replay.missing === undefined) return { step: newStep, reason: 'added' }
     return { step: missing.name, reason: 'missing', ...(newStep && { newStep }) }
+  }
+
+  /** Whether this is a retried step whose function is running, or in a back-off. */
+  #isRetrying({ name }: Missing): boolean {
+    const call = this.replay.retries?.isRetried(name) ? this.#calls.get(name) : undefined
+    if (call === undefined || !this.#open.has(call) || this.#deferred.includes(call)) return false
+    return this.isBusy || this.#waiting.has(call)
+  }
+
+  get #hasProbed(): boolean {
+    return this.#isProbe && this.replay.retries?.hasNewEnd === true
   }
 
   /** Whether a new call waits where the missing step has begun. An ordinary await can move it. */
@@ -409,7 +458,8 @@ export class RunMachine<C extends Call> {
   /** An inserted end follows the stored ones beside it, so that races keep their winners. */
   #take(): readonly [JobStep, C] | undefined {
     const { replay } = this
-    const placed = this.#leading?.size && replay.missing ? undefined : replay.take()
+    const isHeld = (this.#leading?.size && replay.missing) || this.#hasProbed
+    const placed = isHeld ? undefined : replay.take()
     const next = placed ?? replay.takeInserted()
     if (next !== undefined) this.#leading?.delete(next[1])
     return next
@@ -417,6 +467,7 @@ export class RunMachine<C extends Call> {
 
   get #missing(): Missing | undefined {
     const stored = this.replay.missing
+    if (stored === undefined && this.#isProbe) return this.replay.retries?.unfinished
     if (stored !== undefined || this.#undos === undefined) return stored
     const name = this.missingUndo
     return name === undefined ? undefined : { name }
@@ -430,8 +481,9 @@ export class RunMachine<C extends Call> {
   #takeDeferred(): readonly C[] {
     if ((this.#abort ?? this.replay.missing) !== undefined) return []
     const calls = this.#deferred
-    this.#deferred = []
-    return calls.filter(call => this.#open.has(call))
+    const waits = ({ name }: C): boolean => this.#isProbe && !this.replay.retries?.isRetried(name)
+    this.#deferred = calls.filter(waits)
+    return calls.filter(call => this.#open.has(call) && !waits(call))
   }
 
   /** The replay stops at the last undo, because the code after it may be what has crashed. */

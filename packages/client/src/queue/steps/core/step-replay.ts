@@ -1,8 +1,9 @@
 // Decides when a handler gets the end of which step: one at a time, in the order in which they were
 // stored, and only once it has begun all the steps that it had begun before (invariant STEP-1). It
-// has no clock and does no I/O. Job threads import this file, so it imports only types.
+// has no clock and does no I/O. Job threads import this file, so it imports almost nothing.
 
 import type { JobStep } from '@klamm/protocol/jobs'
+import { RetryOrder } from './retry-order.ts'
 
 export function hasEnded(step: JobStep | undefined): step is JobStep {
   return step !== undefined && (step.endedAt ?? step.failedAt) !== undefined
@@ -26,6 +27,8 @@ function byLastCall(a: JobStep, b: JobStep): number {
 }
 
 export class StepReplay<Call> {
+  /** Set if a retry repeats a failure that other steps have followed. */
+  readonly retries: RetryOrder | undefined
   readonly #steps: readonly JobStep[]
   #position = 0
   #passed = 0
@@ -50,6 +53,7 @@ export class StepReplay<Call> {
       if (step.mayMove) this.#movable = (this.#movable ?? new Set()).add(step)
       else if (step.after !== undefined) this.#expected.push(step)
     }
+    if (this.#movable !== undefined) this.retries = new RetryOrder(steps, isRemoved)
     if (this.#stored.size < steps.length)
       for (const calls of this.#stored.values()) calls.sort(byLastCall)
     this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
@@ -97,6 +101,7 @@ export class StepReplay<Call> {
     while (skipsFailures && steps?.at(-1)?.failedAt !== undefined) steps.pop()
     const step = steps?.pop()
     this.#movable?.delete(step)
+    this.retries?.begun(step)
     if (step === this.#expected.at(-1)) this.#expected.pop()
     else if (step !== undefined) this.#begun.add(step)
     this.#passed = Math.max(this.#passed, this.#position)
@@ -120,15 +125,41 @@ export class StepReplay<Call> {
 
   ended(step: JobStep, call: Call): void {
     this.#ready.push([step, call])
+    this.retries?.ended(step)
     this.#isSorted = false
   }
 
   /** The next end, unless the handler has yet to begin a step that comes before it. */
   take(): readonly [JobStep, Call] | undefined {
-    const { order = 0 } = this.#sorted().at(-1)?.[0] ?? {}
-    if (order > (this.missing?.after ?? order)) return undefined
-    this.#position = Math.max(this.#position, order)
-    return this.#ready.pop()
+    const next = this.#next
+    if (next === undefined || this.#retriesNow?.holderOf(next[0])) return undefined
+    this.#position = Math.max(this.#position, next[0].order ?? 0)
+    this.#ready.splice(this.#ready.lastIndexOf(next), 1)
+    this.retries?.delivered(next[0])
+    return next
+  }
+
+  /** The next end and the step that it waits for, if only a retry holds it back. */
+  get heldBack(): { readonly end: JobStep; readonly holder: JobStep } | undefined {
+    const end = this.#retriesNow && this.#next?.[0]
+    const holder = end && this.retries?.holderOf(end)
+    return end && holder && { end, holder }
+  }
+
+  /** The search for renamed steps comes first, and keeps to the stored order. */
+  get #retriesNow(): RetryOrder | undefined {
+    return this.retries && !this.missing?.mayMove ? this.retries : undefined
+  }
+
+  get #next(): readonly [JobStep, Call] | undefined {
+    const retries = this.#retriesNow
+    let next = this.#sorted().at(-1)
+    let place = next?.[0].order ?? 0
+    for (const each of retries ? this.#ready : []) {
+      const own = retries?.placeOf(each[0])
+      if (own !== undefined && own < place) [next, place] = [each, own]
+    }
+    return place > (this.missing?.after ?? place) ? undefined : next
   }
 
   /** The first end of an inserted or inner step. It has no place, so the position stays. */

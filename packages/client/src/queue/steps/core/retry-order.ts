@@ -1,0 +1,143 @@
+// Keeps the order of ends across a retry, so that a race after a repeated failure keeps its winner
+// (docs/internals/design/steps.md#retried-failures). The retried step ends in the place of its
+// failure, and later ends wait for the movable steps that had begun before them.
+
+import type { JobStep } from '@klamm/protocol/jobs'
+import { followersOf, followersOfFailures } from './renamed-steps.ts'
+
+const never = Number.POSITIVE_INFINITY
+
+export class RetryOrder {
+  readonly #steps: readonly JobStep[]
+  /** The retried steps whose ends the handler has yet to get, the first place first. */
+  #retried: JobStep[]
+  /** Those of them that the handler has called, by name. */
+  readonly #called = new Map<string, JobStep>()
+  /** The movable steps that the handler has yet to call, the first one first. */
+  #movable: JobStep[]
+  /** The movable steps that no end waits for any more, unless it has lost a race against them. */
+  #skipped: JobStep[] = []
+  /** The calls since the last end. `hasNew`: one of them is not from the failed attempt. */
+  #reaction = { hasNew: false }
+  readonly #reactions = new Map<string, { readonly hasNew: boolean }>()
+  readonly #hasPlaces: boolean
+  #hasNewEnd = false
+
+  constructor(steps: readonly JobStep[], isRemoved: ((name: string) => boolean) | undefined) {
+    const kept = steps.filter(({ name }) => !isRemoved?.(name))
+    const retried = kept.filter(({ firstOrder }) => firstOrder !== undefined)
+    const ends = new Set(retried.map(({ order }) => order))
+    // A run that has given up the place, or a worker that does not know it, has set the order.
+    const isOvertaken = ({ firstOrder = 0, order = never }: JobStep): boolean =>
+      steps.some(
+        ({ after = 0, mayMove, firstOrder: own }) =>
+          !mayMove && own === undefined && after > firstOrder && after < order && !ends.has(after),
+      )
+    this.#steps = steps
+    this.#retried = retried.filter(step => !isOvertaken(step))
+    this.#retried.sort((a, b) => (a.firstOrder ?? 0) - (b.firstOrder ?? 0))
+    this.#movable = kept.filter(({ mayMove }) => mayMove)
+    this.#movable.sort((a, b) => (a.after ?? 0) - (b.after ?? 0))
+    this.#hasPlaces = retried.length > 0
+  }
+
+  /** The first retried step that had no end when the run began. */
+  get unfinished(): JobStep | undefined {
+    return this.#retried.find(({ order }) => order === undefined)
+  }
+
+  /** Whether a retried step has ended in this run. */
+  get hasNewEnd(): boolean {
+    return this.#hasNewEnd
+  }
+
+  isRetried(name: string): boolean {
+    return this.#called.has(name)
+  }
+
+  /**
+   * Whether the way to these steps passes an end that may have lost a race against a failure: it
+   * came later, and no step began in answer to it.
+   */
+  hasLoserBefore(steps: readonly JobStep[]): boolean {
+    const place = this.#retried[0]?.firstOrder ?? never
+    const last = Math.max(0, ...steps.map(({ after = 0 }) => after))
+    const answered = new Set(this.#steps.map(({ after, gapMs }) => (gapMs ? undefined : after)))
+    return this.#steps.some(
+      ({ order = 0 }) => order > place && order <= last && !answered.has(order),
+    )
+  }
+
+  /** The handler calls a step, which may be stored. */
+  begun(step: JobStep | undefined): void {
+    if (step !== undefined && this.#retried.includes(step)) this.#called.set(step.name, step)
+    if (!step?.mayMove) {
+      this.#reaction.hasNew ||= step?.errors === undefined
+      return
+    }
+    this.#movable = this.#movable.filter(each => each !== step)
+    this.#skipped = this.#skipped.filter(each => each !== step)
+    this.#reactions.set(step.name, this.#reaction)
+  }
+
+  ended({ name }: JobStep): void {
+    const retried = this.#called.get(name)
+    this.#hasNewEnd ||= retried !== undefined && retried.order === undefined
+  }
+
+  /** The `order` that the end of a retried step has in a replay. */
+  placeOf({ name }: JobStep): number | undefined {
+    return this.#called.get(name)?.firstOrder
+  }
+
+  /** The step that must end, or be called, before the handler gets this end. */
+  holderOf(end: JobStep): JobStep | undefined {
+    const place = this.placeOf(end) ?? end.order ?? 0
+    const [retried] = this.#retried
+    // Without places, an end that is not movable may be the retried one, which the others follow.
+    const movable = this.#hasPlaces || end.mayMove ? this.#movable[0] : undefined
+    const [placed, begun] = [retried?.firstOrder ?? never, movable?.after ?? never]
+    if (Math.min(placed, begun) < place) return placed <= begun ? retried : movable
+    return this.#skipped.find(step => this.hasLostTo(step, end))
+  }
+
+  /** Call when the handler gets the end. */
+  delivered({ name }: JobStep): void {
+    const retried = this.#called.get(name)
+    if (retried !== undefined) this.stopWaiting(retried)
+    this.#reaction = { hasNew: false }
+  }
+
+  /**
+   * Whether the uncalled step has won a race that this end has lost. Both began at one place after
+   * the failure, and the handler went on from the winner without the other. A new call beside the
+   * loser shows that the handler has only taken another path.
+   */
+  hasLostTo(winner: JobStep, end: JobStep): boolean {
+    if (!end.mayMove || winner.after !== end.after) return false
+    if (this.#reactions.get(end.name)?.hasNew) return false
+    const [won, lost] = [winner.order ?? never, end.order ?? 0]
+    const isFollower = followersOfFailures(this.#steps).has(winner)
+    return isFollower && this.#steps.some(({ after = 0 }) => after >= won && after < lost)
+  }
+
+  /** No end waits for this step any more, or for the movable ones that have followed it. */
+  stopWaiting(step: JobStep): void {
+    if (this.#retried.includes(step)) {
+      this.#retried = this.#retried.filter(each => each !== step)
+      this.#called.delete(step.name)
+      return
+    }
+    const followers = followersOf(this.#steps, step)
+    this.#skipped.push(...this.#movable.filter(each => followers.has(each)))
+    this.#movable = this.#movable.filter(each => !followers.has(each))
+  }
+
+  /** A step's function needs an end that may be held back. */
+  giveUp(): void {
+    this.#retried = []
+    this.#movable = []
+    this.#skipped = []
+    this.#called.clear()
+  }
+}

@@ -1,0 +1,81 @@
+// A race keeps its winner although the job's next attempt repeats an earlier step.
+
+import type { Steps } from '@klamm/client'
+import { expect, test } from 'vitest'
+import { withBuilds } from '../builds.ts'
+
+interface Tools {
+  readonly step: Steps
+  /** Resolves also if its step fails. The handler throws that error at its end. */
+  flaky(): Promise<unknown>
+  /** An ordinary await that takes this long in a retry, and no time before. */
+  slow(ms: number): Promise<unknown>
+}
+
+const packed = ({ step }: Tools) => step.sleep('pack', 100).then(() => 'ship')
+const expired = ({ step }: Tools) => step.sleep('deadline', 3_000).then(() => 'cancel')
+const afterAwait = (ms: number) => async (tools: Tools) => {
+  await tools.flaky()
+  return Promise.race([tools.slow(ms).then(() => packed(tools)), expired(tools)])
+}
+const withFlaky = (tools: Tools) =>
+  Promise.race([tools.flaky().then(() => packed(tools)), expired(tools)])
+
+const races: Record<string, (tools: Tools) => Promise<string>> = {
+  'follows the step, and has a short await': afterAwait(200),
+  'follows the step, and has a long await': afterAwait(10_000),
+  'has the step in its winning branch': withFlaky,
+  'is won by the step itself': tools =>
+    Promise.race([tools.flaky().then(() => 'ship'), expired(tools)]),
+  'runs beside another branch': async tools => {
+    const other = tools.step.sleep('other', 4_000).then(() => tools.step.run('more', () => 1))
+    const winner = await withFlaky(tools)
+    await tools.step.run(`begin to ${winner}`, () => 1)
+    await other
+    return winner
+  },
+}
+
+test.for(Object.entries(races))('a race that %s has one winner', ([, race]) =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
+    let calls = 0
+    await deploy(async step => {
+      const isRetry = calls > 0
+      let failure: unknown
+      const work = () => (++calls === 1 ? Promise.reject(new Error('down')) : clock.sleep(5_000))
+      const flaky = () => step.run('flaky', work).catch(error => (failure = error))
+      const slow = async (ms: number) => isRetry && (await clock.sleep(ms))
+      await act(step, await race({ step, flaky, slow }))
+      await step.sleep('settle', 5_000)
+      if (failure !== undefined) throw failure
+      await step.sleep('replay', 5_000)
+    })
+    await add()
+    for (let i = 0; i < 5; i++) await rest()
+    expect(await job()).toMatchObject({ state: 'completed' })
+    expect([calls, ...seen]).toEqual([2, 'ship'])
+  }),
+)
+
+test('the steps of a catch keep no job from completing after its retry', () =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      const pay = async (): Promise<void> => {
+        try {
+          await step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
+        } catch (error) {
+          await clock.sleep(50)
+          for (const name of ['report', 'mail']) await act(step, name)
+          throw error
+        } finally {
+          await act(step, 'release')
+        }
+      }
+      await Promise.all([pay(), step.sleep('other', 500)])
+      await act(step, 'ship')
+    })
+    await add()
+    expect(await job()).toMatchObject({ state: 'completed' })
+    expect(seen).toEqual(['report', 'mail', 'release', 'ship'])
+  }))

@@ -1,0 +1,66 @@
+// A job waits for the steps that its handler has not awaited, and their failure fails the attempt.
+
+import type { Steps } from '@klamm/client'
+import { expect, test } from 'vitest'
+import { withBuilds } from '../builds.ts'
+
+type Mistake = (step: Steps, work: () => Promise<unknown>) => unknown
+
+const mistakes: Record<string, Mistake> = {
+  'as the last call': (step, work) => void step.run('mail', work),
+  'before a wait': async (step, work) => {
+    void step.run('mail', work)
+    await step.sleep('nap', 3_000)
+  },
+  'in an async callback': (step, work) => {
+    void (async () => {
+      await step.run('first', () => 1)
+      await step.run('mail', work)
+    })()
+  },
+  'with a then': (step, work) => void step.run('mail', work).then(() => {}),
+  'inside another step': (step, work) => step.run('outer', () => void step.run('mail', work)),
+}
+
+test.for(Object.entries(mistakes))('a step without await %s fails its attempt', ([, mistake]) =>
+  withBuilds({}, async ({ deploy, add, job, clock }) => {
+    let [calls, failures] = [0, 1]
+    const work = async (): Promise<void> => {
+      await clock.sleep(500)
+      if (++calls <= failures) throw new Error('no mail')
+    }
+    await deploy(step => mistake(step, work))
+    await add('once')
+    expect([(await job('once'))?.state, calls]).toEqual(['completed', 2])
+    failures = Number.POSITIVE_INFINITY
+    await add('always')
+    expect(await job('always')).toMatchObject({
+      state: 'dead',
+      error: expect.stringContaining('no mail'),
+    })
+  }),
+)
+
+test('a step without await gets its own attempts, and an invalid wait fails the job', () =>
+  withBuilds({}, async ({ deploy, add, job }) => {
+    const work = ({ attempt }: { attempt: number }) => attempt > 2 || Promise.reject(new Error())
+    await deploy(step => void step.run('mail', work, { attempts: 3 }))
+    await add('retried')
+    expect(await job('retried')).toMatchObject({ state: 'completed', steps: [{ value: true }] })
+    await deploy(step => void step.sleep('nap', 'soon' as never))
+    await add('invalid')
+    expect((await job('invalid'))?.error).toContain('step.sleep')
+  }))
+
+test('a job completes without the loser of a race, a step with a catch and a wait', () =>
+  withBuilds({}, async ({ deploy, add, job }) => {
+    const hang = () => new Promise(() => {})
+    await deploy(async step => {
+      const loser = async () => await step.run('loser', hang)
+      await Promise.race([loser(), step.sleep('limit', 100)])
+      void step.run('optional', hang).catch(() => {})
+      void step.waitForEvent('never')
+    })
+    await add()
+    expect((await job())?.state).toBe('completed')
+  }))

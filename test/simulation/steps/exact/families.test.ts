@@ -1,0 +1,10 @@
+import { seeds } from '@klamm/base/testing'
+import { describe, test } from 'vitest'
+import { families, scenarioOfFamily } from './scenario.ts'
+import { simulateExact } from './simulation.ts'
+
+describe.for(families)('handlers with %s', family => {
+  test.each(seeds(1))('keep their paths over their attempts (seed %i)', async seed => {
+    await simulateExact(scenarioOfFamily(family, seed, 30))
+  })
+})
