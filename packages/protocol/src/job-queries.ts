@@ -167,7 +167,7 @@ export interface DescribedScheduler extends SchedulerDefinition {
 
 export interface StoreSummary {
   readonly counts: Readonly<Record<JobState, number>>
-  /** How many of the delayed jobs wait for a retry. */
+  /** The delayed jobs that wait for a retry, and the suspended ones that wait for a step's. */
   readonly retrying: number
   readonly oldestWaitingAt?: number | undefined
   readonly nextDueAt?: number | undefined

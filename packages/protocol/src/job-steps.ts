@@ -90,6 +90,8 @@ export interface JobStep extends StepStart {
   readonly order?: number | undefined
   /** It began after a failure that a retry repeats, so a replay may begin it later, or never. */
   readonly mayMove?: boolean | undefined
+  /** The `order` of its failure, if other steps have followed that and a retry repeats it. */
+  readonly firstOrder?: number | undefined
   /** See `StepWait`. With `events`, `event` is the one that has ended the wait. */
   readonly event?: string | undefined
   readonly events?: readonly string[] | undefined
@@ -114,7 +116,7 @@ export interface JobStep extends StepStart {
 /** A step that a job waits for. A `run` waits for its next attempt. */
 export type JobWait = Pick<
   JobStep,
-  'name' | 'kind' | 'startedAt' | 'until' | 'retryAt' | 'error' | 'child'
+  'name' | 'kind' | 'startedAt' | 'until' | 'retryAt' | 'attemptsMade' | 'error' | 'child'
 >
 
 /** A step that is undone if its job is cancelled or fails for good. */

@@ -15,7 +15,7 @@ import {
 import { defineTopic, typed } from '@klamm/client/queue'
 import type { Cluster } from '@klamm/cluster'
 import pg from 'pg'
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { Sdk } from '../../../packages/client/src/opentelemetry/testing/sdk.ts'
 import { testCluster } from '../test-cluster.ts'
 import { type Db, libraries } from './libraries.ts'

@@ -176,6 +176,22 @@ describe('failures', () => {
   )
 
   scenario(
+    'every job since the last success fails in a step with attempts',
+    'stepping',
+    ['problem failing_record', 'failed attempts: the address is', 'attempts failed.', 'retry: 2.'],
+    async s => {
+      const queue = await open(s)
+      const options = { attempts: 50, backoff: { type: 'fixed', delay: 120_000 } } as const
+      queue.worker(({ name }, { step }) => name === 'good' || step.run('send', fail, options))
+      await (await queue.add('good', {})).waitUntilFinished()
+      await s.sleep(1_000)
+      await queue.addBulk(jobs(2))
+      await s.sleep(250_000)
+      return s.explain('queue')
+    },
+  )
+
+  scenario(
     'every job since the last success has died, before the observation',
     'died',
     ['problem failing_record', 'The last 3 attempts failed', 'redrive died --all'],

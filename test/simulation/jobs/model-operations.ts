@@ -111,6 +111,7 @@ function endRun(model: Model, job: Job, { name, value, failure }: RunEnd) {
     const retryInMs = Math.min(maxDelayMs, delayMs * 2 ** made)
     const retry = { attemptsMade: made + 1, at: model.stepDueMs(job, name, retryInMs) }
     job.steps.set(name, { kind: 'run', retry, earliest: model.nowMs + retryInMs })
+    model.totals.failed += 1
     return { retryInMs }
   }
   job.steps.set(name, model.ended(job, { kind: 'run' }, { value }))

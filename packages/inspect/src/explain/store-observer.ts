@@ -9,7 +9,7 @@ import {
   jobLimits,
   type StoreSummary,
 } from '@klamm/protocol/jobs'
-import { lastFailureOfStore } from '../state/last-failure.ts'
+import { backOffOf, lastFailureOfStore } from '../state/last-failure.ts'
 import { orError } from '../state/or-error.ts'
 import { describeAllJobs, readSummaries } from '../state/stores.ts'
 import { last } from './core/measures.ts'
@@ -46,10 +46,11 @@ export async function observeStore(
     )
     return (pages ?? []).flatMap(({ items }) => items).sort((a, b) => a.addedAt - b.addedAt)
   }
-  const [limits, failure, delayed, [active], [blocked], [waiting]] = await Promise.all([
+  const [limits, failure, delayed, suspended, [active], [blocked], [waiting]] = await Promise.all([
     observer.check('the limits of the queue', () => queue.settings()),
     observer.check('the last error', () => lastFailureOfStore(queue, summaries)),
     oldest('delayed', maxDelayedJobs),
+    oldest('suspended', maxDelayedJobs, ['dependencies']),
     oldest('active', 1),
     oldest('blocked', 1, ['dependencies']),
     oldest('waiting', 1),
@@ -60,7 +61,7 @@ export async function observeStore(
     limits,
     heldGroups: await findHeldGroups(observer, topic, waiting),
     lastFailure: failure && { ...failure, error: failure.error && quoted(failure.error) },
-    retries: delayed
+    retries: [...delayed, ...suspended.flatMap(asRetry)]
       .filter(({ attemptsMade }) => attemptsMade > 0)
       .map(({ id, attemptsMade, runAt = 0, error }) => {
         return { id: quoted(id), attemptsMade, runAt, error: error && quoted(error) }
@@ -79,6 +80,11 @@ export async function observeStore(
     },
   }
   return { windowMs, store }
+}
+
+function asRetry(job: DescribedJob): DescribedJob | [] {
+  const { attemptsMade = 0, retryAt: runAt, error } = backOffOf(job) ?? {}
+  return runAt === undefined ? [] : { ...job, attemptsMade, runAt, error }
 }
 
 async function sample(observer: Observer, topic: string, plannedMs: number): Promise<Samples> {

@@ -1,11 +1,11 @@
 // Finds the error with which the jobs of a queue are failing, before they become dead letters.
 
 import type { QueueInspector } from '@klamm/client/internal'
-import type { JobQuery, StoreSummary } from '@klamm/protocol/jobs'
+import type { DescribedJob, JobQuery, JobWait, StoreSummary } from '@klamm/protocol/jobs'
 import { describeAllJobs, readSummaries } from './stores.ts'
 import type { LastFailure } from './types.ts'
 
-/** How many dead and delayed jobs of each partition are searched for failed attempts. */
+/** How many dead, delayed and suspended jobs of each partition are searched for failed attempts. */
 const maxFailedJobs = 20
 
 /** Undefined if no job is known to have failed, or if jobs succeed again and none is delayed. */
@@ -13,6 +13,11 @@ export async function readLastFailure(queue: QueueInspector): Promise<LastFailur
   // Apache Kafka keeps no errors.
   if (queue.onKafka !== undefined) return undefined
   return await lastFailureOfStore(queue, await readSummaries(queue.core, queue.topic))
+}
+
+/** The step of a suspended job that waits for its next attempt. Any part makes a list show it. */
+export function backOffOf({ waits }: DescribedJob): JobWait | undefined {
+  return waits?.find(({ retryAt }) => retryAt !== undefined)
 }
 
 /** A store has no count of the failures in a row, so it is put together from its latest jobs. */
@@ -31,7 +36,9 @@ export async function lastFailureOfStore(
     return { ...failure, inARow: sum(({ totals }) => totals.failed) }
   }
   const newest = async (state: JobQuery<'list'>['state'], limit: number) => {
-    const pages = await describeAllJobs(core, topic, { op: 'list', state, order: 'newest', limit })
+    const parts = state === 'suspended' ? (['dependencies'] as const) : undefined
+    const query = { op: 'list', state, order: 'newest', limit, parts } as const
+    const pages = await describeAllJobs(core, topic, query)
     return pages.flatMap(({ items }) => items)
   }
   // If the completed jobs have left the history, nobody knows whether one came after the error.
@@ -45,8 +52,11 @@ export async function lastFailureOfStore(
   const failed = await Promise.all([
     newest('dead', maxFailedJobs),
     newest('delayed', maxFailedJobs),
+    sum(({ counts }) => counts.suspended) > 0 ? newest('suspended', maxFailedJobs) : [],
   ])
-  const attempts = failed.flat().map(({ addedAt, startedAt = 0, attemptsMade }) => {
+  const attempts = failed.flat().map(job => {
+    const { addedAt, startedAt = 0 } = job
+    const attemptsMade = job.attemptsMade + (backOffOf(job)?.attemptsMade ?? 0)
     if (addedAt > successMs) return attemptsMade
     return startedAt > successMs ? Math.min(1, attemptsMade) : 0
   })

@@ -96,7 +96,7 @@ export const queueMetrics: Metrics = {
   ),
   klamm_queue_retrying_jobs: perPartition(
     'gauge',
-    'Delayed jobs that wait for a retry',
+    "Jobs that wait for a retry, their own or a step's",
     ({ retrying }) => retrying,
   ),
   klamm_queue_events_total: perPartitionBy(

@@ -87,6 +87,15 @@ const cases: Record<string, Case> = {
       await add(3, { key: 'k' })
     },
   ],
+  'failing-step': [
+    { reason: 'group_failing', jobs: 2, group: 'k' },
+    { ordered: true },
+    async ({ queue, add }) => {
+      const options = { attempts: 100, backoff: { type: 'fixed', delay: minute } } as const
+      queue.worker((_, { step }) => step.run('send', fail, options))
+      await add(3, { key: 'k' })
+    },
+  ],
   'paused-tenant': [
     { reason: 'group_paused', jobs: 2, group: 'acme' },
     { groups: { limiter: { max: 1, duration: 60 * minute } } },

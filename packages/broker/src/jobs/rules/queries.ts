@@ -42,6 +42,7 @@ import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { describeMessages } from './erasing.ts'
 import { isKeptIn } from './kept-copies.ts'
+import { retryingJobs } from './last-error.ts'
 import { claimedJob } from './outcomes.ts'
 import { readOutputs } from './output.ts'
 import { listRelated } from './related-jobs.ts'
@@ -176,7 +177,7 @@ export function summaryOf(store: Store): StoreSummary {
   )
   return store.kind.summarize(store, {
     counts: { ...meta.counts },
-    retrying: meta.retrying,
+    retrying: retryingJobs(store),
     oldestWaitingAt,
     nextDueAt,
     isPaused: meta.isPaused,

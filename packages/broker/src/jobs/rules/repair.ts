@@ -58,6 +58,7 @@ export function startRepair(store: Store, builtFrom: number): void {
   Object.assign(meta, { historyLength: 0, keptLength: 0, relog: undefined, repair: passes.clear })
   meta.referencedBytes = undefined
   Object.assign(meta, {
+    retryingSteps: undefined,
     states: undefined,
     held: undefined,
     declined: undefined,

@@ -31,7 +31,7 @@ import type { Store } from '../state/store.ts'
 import { deleteUndo, isStopping, putUndo, readUndo, undosOf } from '../state/undo-rows.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { compensationIn } from './compensations.ts'
-import { noteProgress } from './last-error.ts'
+import { noteProgress, noteStepFailure } from './last-error.ts'
 import { stepDueMs } from './step-times.ts'
 
 type Given = JobOperations['endStep'][0]
@@ -80,7 +80,8 @@ function storeEnd(store: Store, job: Job, given: Given, numbers: boolean): Store
   // Older code may not understand the value. A failure must not keep a rollback from the job.
   if (given.failure === undefined) raiseVersion(store, job, store.workers.of(job.number)?.version)
   if (given.failure === undefined) renewAttempts(job)
-  if (given.failure === undefined) noteProgress(store, job)
+  if (given.failure === undefined) noteProgress(store, job, earlier?.retryAt !== undefined)
+  if (step.retryAt !== undefined) noteStepFailure(store, job, step.error ?? '', step.retryAt)
   saveJob(store, job)
   const retryInMs = step.retryAt && Math.max(0, step.retryAt - store.nowMs - store.pendingJumpMs)
   return { order, retryInMs, isStopping: isStopping(job) || undefined }
@@ -101,7 +102,8 @@ function settleUndo(store: Store, job: Job, { name, failure }: Given, order?: nu
 function rowOf(store: Store, job: Job, given: Given, earlier: StepRow | undefined): StepRow {
   const { nowMs, random } = store
   const { name, kind, value, failure } = given
-  const step = { ...stepStartOf(given), kind, startedAt: earlier?.startedAt ?? given.startedAt }
+  const startedAt = earlier?.startedAt ?? given.startedAt
+  const step = { ...stepStartOf(given), kind, startedAt, firstOrder: earlier?.firstOrder }
   if (failure === undefined) return { ...step, endedAt: nowMs, value, errors: earlier?.errors }
   const { error, thrown, stack, isFinal, backoff } = failure
   const latest = { at: nowMs, error: error.slice(0, jobLimits.stepErrorLength) }
@@ -131,6 +133,7 @@ export function repeatSteps(
     extrasOf(job).compensated = compensationIn(steps, steps.filter(isRepeated)) ?? false
   }
   const first = Math.min(...steps.filter(isRepeated).map(({ order = 0 }) => order))
+  const passed = Math.max(0, ...steps.map(({ after = 0 }) => after))
   for (const step of steps) {
     const { name, kind, outer, around, namesakes, startedAt, error, errors, after = 0 } = step
     if (!isRepeated(step)) {
@@ -138,9 +141,17 @@ export function repeatSteps(
     } else if (step.child !== undefined) putStep(store, job, { ...step, isRepeated: true }, step)
     // The step stays visible with its errors, unless its name is in use again.
     else if (kind !== 'run' || readStep(store, job, name)) deleteStep(store, job, step)
-    else
-      putStep(store, job, { name, kind, outer, around, namesakes, startedAt, error, errors }, step)
+    else {
+      const row = { name, kind, outer, around, namesakes, startedAt, error, errors }
+      putStep(store, job, { ...row, ...placeOf(step, passed) }, step)
+    }
   }
+}
+
+/** Where a replay gives the handler the next end of a failed step, and how long it waits for it. */
+function placeOf(step: StepRow, passed: number): Pick<StepRow, 'firstOrder' | 'gapMs'> | undefined {
+  const { after, order = never, firstOrder = order, gapMs } = step
+  return after !== undefined && firstOrder <= passed ? { firstOrder, gapMs } : undefined
 }
 
 /**

@@ -15,6 +15,7 @@ import { groupOf, type Job, listedJob, versionOf } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { type Listing, listed } from '../state/listing.ts'
 import { longestRunMs, readStatisticsHead, type StatisticsHead } from '../state/statistics.ts'
+import { stepRowsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
 import { connectedVersion } from '../state/versions.ts'
 import { digits, quoted } from '../table/core/key-parts.ts'
@@ -123,8 +124,12 @@ function stuckGroups(store: Store, active: readonly Job[], overdue: readonly Job
   }
   if (rules.isOrdered) {
     const delayed = meta.retrying > 0 ? firstJobs(store, { state: 'delayed' }, maxRead) : []
-    for (const job of [...active, ...delayed.filter(each => each.extras?.holdsKey)]) {
-      if (hasFailedForLong(store, job)) check(groupOf(job), 'group_failing', () => true)
+    const suspended = meta.retryingSteps ? firstJobs(store, { state: 'suspended' }, maxRead) : []
+    const holders = [...delayed, ...suspended].filter(each => each.extras?.holdsKey)
+    for (const job of [...active, ...holders]) {
+      const isFailing = job.state !== 'suspended' && hasFailedForLong(store, job)
+      if (isFailing || hasStepFailedForLong(store, job))
+        check(groupOf(job), 'group_failing', () => true)
     }
   }
   // Among very many groups, a paused one is found because its jobs become the oldest.
@@ -148,6 +153,14 @@ function hasFailedForLong(store: Store, { number, state, startedAt, attemptsMade
   if (isRunning && store.nowMs - startedAt > failedAfterMs + retryMarginMs) return false
   // It has failed more often than a job remembers.
   return first === undefined || isLongAgo(store, first.endedAt)
+}
+
+function hasStepFailedForLong(store: Store, job: Job): boolean {
+  if (job.extras?.retriesStep === undefined) return false
+  return stepRowsOf(store, job).some(({ retryAt, attemptsMade = 0, errors = [] }) => {
+    const first = errors.at(-attemptsMade)
+    return retryAt !== undefined && (first === undefined || isLongAgo(store, first.at))
+  })
 }
 
 function firstJobs(store: Store, listing: Listing, limit: number): Job[] {

@@ -114,6 +114,9 @@ export function suspendJob(
   if (waits.some(({ after }) => after !== undefined)) numberEnds(job)
   const deadline = startAll(store, job, waits, worker)
   if (isNumbered(job)) extras.hasSuspended = true
+  const isBackOff = ({ kind, name }: StepWait): boolean =>
+    kind === 'stored' && readStep(store, job, name)?.retryAt !== undefined
+  extras.retriesStep = waits.some(isBackOff) || undefined
   if (deadline <= nowMs || extras.wake?.[0] === job.start) resumeJob(store, job)
   else {
     const at = isNumbered(job) ? Math.min(deadline, nowMs + firstCheckMs) : deadline

@@ -106,6 +106,8 @@ export interface Extras {
   timedWaits?: readonly string[] | undefined
   /** Set if its attempt has been suspended, so that rate limits ignore its next claim. */
   hasSuspended?: boolean | undefined
+  /** Set if a step was in a back-off at its last suspension. */
+  retriesStep?: true | undefined
   /** The number of the last signal that came before its wait. */
   signals?: number | undefined
   /** `signals` at the last retry from a step. Those may be sent again, with other values. */

@@ -28,6 +28,8 @@ export interface Meta {
   readonly counts: Record<JobState, number>
   /** The delayed jobs that have failed before. */
   retrying: number
+  /** The suspended jobs with `Extras.retriesStep`. Missing if there is none. */
+  retryingSteps?: number | undefined
   /** The number of `held` rows. Missing if there is none. */
   held?: number | undefined
   /** The jobs with `Extras.invalid`. Missing if there is none. */
@@ -100,6 +102,8 @@ export interface Meta {
   lastError?: { readonly at: number; readonly error: string } | undefined
   /** When a job that had failed last got past a step. Below `lastError.at` if that came later. */
   recoveredAt?: number | undefined
+  /** When the last back-off of a step ends. */
+  stepRetryAt?: number | undefined
 
   // Owner: rules/upkeep.ts
   /** The time of the last commit, with a pending jump. If in the future, the clock was ahead. */

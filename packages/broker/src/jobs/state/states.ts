@@ -297,6 +297,8 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
   const { state } = job
   if (isInHistory(state)) meta.historyLength += step * lengthInHistory(job)
   if (state === 'delayed' && job.attemptsMade > 0) meta.retrying += step
+  if (state === 'suspended' && job.extras?.retriesStep)
+    meta.retryingSteps = Math.max(0, (meta.retryingSteps ?? 0) + step) || undefined
   if (meta.subscription !== undefined) countInSubscription(store, meta.subscription, job, step)
   if (job.extras?.invalid !== undefined) countInvalid(store, job, step)
   if (isHeld(job)) countHeld(store, job, step)

@@ -95,6 +95,12 @@ export function countEvent(store: Store, job: Job, event: keyof typeof eventCell
   if (event === 'completed' || event === 'failed') countRun(store, job, event === 'completed')
 }
 
+/** A step has failed, and is tried again within the job's attempt, whose time keeps running. */
+export function countStepFailure(store: Store, job: Job): void {
+  countTotal(store, 'failed')
+  count(store, job.name, eventCells.failed)
+}
+
 /** Call before a waiting job becomes active. */
 export function countClaim(store: Store, { name, at, extras }: Job): void {
   count(store, name, durationCells.waiting, store.nowMs - (extras?.dueAt ?? at))

@@ -66,8 +66,8 @@ function msUntil({ nowMs, pendingJumpMs }: Store, atMs: number): number {
 export function openWaits(store: Store, job: Job): JobWait[] {
   return (stepsOf(store, job) ?? [])
     .filter(isAwaited)
-    .map(({ name, kind, startedAt, until, retryAt, error, child }) => {
-      return { name, kind, startedAt, until, retryAt, error, child }
+    .map(({ name, kind, startedAt, until, retryAt, attemptsMade, error, child }) => {
+      return { name, kind, startedAt, until, retryAt, attemptsMade, error, child }
     })
 }
 

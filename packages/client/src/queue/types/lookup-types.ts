@@ -234,7 +234,7 @@ export interface GroupPage {
 export interface QueueSummary {
   /** For each state, the number of jobs that `getJobs` lists. */
   readonly counts: Readonly<Record<JobState, number>>
-  /** How many of the delayed jobs wait for a retry. */
+  /** The delayed jobs that wait for a retry, and the suspended ones that wait for a step's. */
   readonly retrying: number
   readonly oldestWaitingAt: number | undefined
   /** When the next delayed job is due. */
@@ -281,7 +281,7 @@ export interface QueueSummary {
   readonly heldAfterCrash?:
     | readonly { readonly id: string; readonly name: string; readonly until: number }[]
     | undefined
-  /** Since the queue was created or migrated. `failed` counts attempts. */
+  /** Since the queue was created or migrated. `failed` counts attempts, also those of steps. */
   readonly totals: Readonly<Record<'added' | 'completed' | 'failed' | 'dead', number>>
   readonly lastError: { readonly at: number; readonly error: string } | undefined
   /** The number of keys with state. Missing if the queue keeps no state. */
