@@ -61,6 +61,8 @@ export interface QueueFinding {
   readonly overdue?: QueueSummary['overdue']
   readonly dead: number
   readonly waiting: number
+  /** Set for `failing` if no job is delayed, so the retries are those of steps. */
+  readonly isInSteps?: true | undefined
   /** The last death or, for `failing`, the last failed attempt. */
   readonly last: { readonly at: number; readonly error: string | null } | null
 }

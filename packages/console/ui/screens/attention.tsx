@@ -71,7 +71,8 @@ function groupRow({ groupId, ...finding }: GroupFinding): Row {
   return { name: groupId, link, badge: [tone, label], detail }
 }
 
-function queueRow({ name, kind, dead, last, stuck, overdue, problems = [] }: QueueFinding): Row {
+function queueRow(finding: QueueFinding): Row {
+  const { name, kind, dead, last, stuck, overdue, isInSteps, problems = [] } = finding
   if (kind === 'subscription' || kind === 'warning') {
     const detail = dead > 0 && `${plural(dead, 'dead job')}.`
     return { name, link: href(['queues', name]), badge: ['warn', kind], detail, problems }
@@ -80,7 +81,7 @@ function queueRow({ name, kind, dead, last, stuck, overdue, problems = [] }: Que
   const died = `${plural(dead, 'dead job')}${last === null ? '' : `; the last died${ago}`}`
   const failures = {
     dying: [['bad', 'jobs dying'], dead === 0 ? `A job died${ago}` : died, 'dead'],
-    failing: [['warn', 'retrying'], `An attempt failed${ago}`, 'delayed'],
+    failing: [['warn', 'retrying'], `An attempt failed${ago}`, isInSteps ? 'suspended' : 'delayed'],
     dead: [['neutral', 'dead jobs'], died, 'dead'],
   } as const
   const hasFailures = kind === 'dying' || kind === 'failing' || kind === 'dead'

@@ -155,7 +155,8 @@ export function findingOf(queue: SweptQueue, nowMs: number): QueueFinding | unde
   }
   if (overdue !== undefined) return { ...base, kind: 'overdue', last: null }
   if (lastFailure !== undefined && nowMs - lastFailure.at <= recentMs) {
-    return { ...base, kind: 'failing', last: lastFailure }
+    const isInSteps = counts.delayed === 0 || undefined
+    return { ...base, kind: 'failing', isInSteps, last: lastFailure }
   }
   return counts.dead > 0 ? { ...base, kind: 'dead', last } : undefined
 }
