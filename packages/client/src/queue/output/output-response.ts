@@ -1,6 +1,6 @@
 // A job's output as server-sent events (HTML standard, section 9.2). An `EventSource` reconnects
 // whenever a stream ends, and gives up at any status but 200. So an outage ends the stream, and the
-// reconnection after the event `end` gets 204. No error's text is sent, because it may have secrets.
+// reconnection after the event `end` gets 204. No error's text is sent: it may have secrets.
 
 import { Buffer } from 'node:buffer'
 import type { Timer } from '@klamm/base/env'

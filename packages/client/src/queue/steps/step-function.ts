@@ -1,5 +1,5 @@
 // Calls the function of `step.run`, with its timeout and abort signal, and tells whether code runs
-// inside such a function. Job threads import this file, so it imports almost nothing from the client.
+// inside such a function. Job threads import this file, so it imports almost nothing.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Clock } from '@klamm/base/env'

@@ -1,6 +1,6 @@
 // The steps that a handler has not awaited. The job waits for them before it completes, and their
-// failure fails the attempt (docs/internals/design/steps.md#steps-without-await). Job threads import
-// this file.
+// failure fails the attempt (docs/internals/design/steps.md#steps-without-await). Job threads
+// import this file.
 
 import type { StepCall } from './step-call.ts'
 

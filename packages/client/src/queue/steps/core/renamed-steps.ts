@@ -27,7 +27,7 @@ export function besideFailures(steps: readonly JobStep[]): JobStep[] {
   return movable.filter(step => step.error === undefined && !caused.has(step))
 }
 
-/** The movable steps that began right after a repeated failure, and those that have followed them. */
+/** The movable steps that began right after a repeated failure, and their followers. */
 export function followersOfFailures(steps: readonly JobStep[]): Set<JobStep> {
   const ends = new Set(steps.map(({ order }) => order))
   const movable = steps.filter(({ mayMove }) => mayMove)
