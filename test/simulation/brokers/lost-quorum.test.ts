@@ -2,6 +2,7 @@
 
 import { Kafka } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
+import { defineQueue } from 'klamm/queue'
 import { expect, test } from 'vitest'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 
@@ -24,11 +25,16 @@ test.each([1, 2, 3].flatMap(id => (['process', 'power'] as const).map(kind => ({
     const kafka = new Kafka({ brokers, env: world.node('client').start() })
     const [queue, producer] = [await settle(kafka.queue('mail')), kafka.producer()]
     const send = () => producer.send({ topic: 'dlq.mail', messages: [{ value: 'x' }] })
-    await settle(Promise.all([queue.add('job', {}), send()]))
+    const defined = defineQueue('defined', { client: kafka, jobs: { job: {} } })
+    await settle(Promise.all([queue.add('job', {}), defined.add('job', undefined), send()]))
     const gone = cluster.brokerIds.filter(each => each !== id)
     for (const each of gone) cluster.crash(each, kind)
 
-    const early = { add: queue.add('job', {}), send: send() }
+    const early = {
+      add: queue.add('job', {}),
+      defined: defined.add('job', undefined),
+      send: send(),
+    }
     // A controller that is left resigns, and fails at once what it has taken on until then.
     await scheduler.runFor(3_000)
     const calls = {
@@ -42,6 +48,8 @@ test.each([1, 2, 3].flatMap(id => (['process', 'power'] as const).map(kind => ({
       expect.soft(message).toMatch(cause)
     expect(cluster.broker(id)?.report().noController).toMatch(cause)
 
+    // The adds' requests outlast their calls, and would fail an add that waits behind them.
+    await scheduler.runFor(5_000)
     cluster.start(gone[0] ?? 0)
     await settle(queue.add('job', {}))
     expect(cluster.broker(id)?.report().noController).toBeUndefined()

@@ -175,7 +175,7 @@ export class Queue<
     this.#host = host
     this.#opened = opened
     this.#outboxTable = options.outboxTable
-    this[sendLimit] = sendTimeoutOf(`queue ${name}`, options.sendTimeout, core.env.clock)
+    this[sendLimit] = sendTimeoutOf(`queue ${name}`, options.sendTimeout, core)
     this.#schemaWaitMs = schemaWaitMsOf(options.schemaWait)
     this.#parts = {
       context,

@@ -64,7 +64,9 @@ test.each(kinds)(
         }),
       )
       const kafka = world.client({ connectionTimeoutMs: 3_000 })
-      const queues = await Promise.all(['a', 'b'].map(name => kafka.queue(name)))
+      const queues = await Promise.all(
+        ['a', 'b'].map(name => kafka.queue(name, { sendTimeout: false })),
+      )
       for (const queue of queues) queue.worker(() => 'done')
       const jobs = await Promise.all(queues.map(queue => queue.add('a', 1)))
       expect(await Promise.all(jobs.map(job => job.waitUntilFinished()))).toEqual(['done', 'done'])

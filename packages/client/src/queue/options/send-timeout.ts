@@ -1,6 +1,7 @@
 // The option `sendTimeout`. It ends the caller's wait, and not a request in flight.
 
-import type { Clock, Timer } from '@klamm/base/env'
+import type { Timer } from '@klamm/base/env'
+import type { ClientCore } from '../../core.ts'
 import { nodeClock } from '../../default-env.ts'
 import { KafkaError } from '../../errors.ts'
 import { mustBe } from '../../option-checks.ts'
@@ -20,10 +21,14 @@ export interface SendLimit {
   sending<Target>(target: Target): Target
 }
 
-export type Timed = <T>(
-  call: (limit: SendLimit) => Promise<T>,
-  options?: Pick<AddOptions, 'db' | 'transaction'>,
-) => Promise<T>
+export interface Timed {
+  <T>(
+    call: (limit: SendLimit) => Promise<T>,
+    options?: Pick<AddOptions, 'db' | 'transaction'>,
+  ): Promise<T>
+  /** That of an open queue. It knows why the cluster does not answer. */
+  readonly core?: ClientCore | undefined
+}
 
 /** The `Timed` of a queue or of a definition's job, which a flow takes from its first job. */
 export const sendLimit: unique symbol = Symbol.for('klamm.sendLimit')
@@ -32,15 +37,20 @@ const defaultMs = 15_000
 
 export const noLimit: SendLimit = { start: client => client, sending: target => target }
 
-/** With a `clock`, the time starts at the call. Throws ERR_INVALID_ARGUMENT. */
-export function sendTimeoutOf(subject: string, given: unknown = defaultMs, clock?: Clock): Timed {
-  if (given === false) return call => call(noLimit)
+/** With a `core`, the time starts at the call. Throws ERR_INVALID_ARGUMENT. */
+export function sendTimeoutOf(
+  subject: string,
+  given: unknown = defaultMs,
+  core?: ClientCore,
+): Timed {
+  if (given === false) return Object.assign<Timed, object>(call => call(noLimit), { core })
   const ms = msOf('sendTimeout', given)
   if (!(Number.isInteger(ms) && ms > 0 && ms <= maxTimerMs))
     throw mustBe('sendTimeout', "false, or a duration from 1 ms to 24 days, such as '15s'", given)
   // A write that went on after its caller's rollback would be outside the transaction.
-  return (call, options) =>
-    (options?.db ?? options?.transaction) ? call(noLimit) : limited(subject, ms, clock, call)
+  const timed: Timed = (call, options) =>
+    (options?.db ?? options?.transaction) ? call(noLimit) : limited(subject, ms, core, call)
+  return Object.assign(timed, { core })
 }
 
 export function timedFlow(jobs: unknown): Timed {
@@ -50,20 +60,21 @@ export function timedFlow(jobs: unknown): Timed {
 function limited<T>(
   subject: string,
   ms: number,
-  clock: Clock | undefined,
+  core: ClientCore | undefined,
   call: (limit: SendLimit) => Promise<T>,
 ): Promise<T> {
   const { promise, resolve, reject } = Promise.withResolvers<T>()
   let error: KafkaError | undefined
   let mayBeStored = false
+  let problem = core?.problem
   const expire = (): void => {
-    const problem = `the cluster has not confirmed the call within its sendTimeout of ${ms} ms`
+    const what = `the cluster has not confirmed the call within its sendTimeout of ${ms} ms`
     const outcome = mayBeStored ? 'it may have been stored, or be stored later' : 'nothing was sent'
-    const message = `${subject}: ${problem}; ${outcome}`
+    const message = `${subject}: ${what}; ${outcome}`
     error = new KafkaError('ERR_DELIVERY_TIMEOUT', message, { mayBeStored })
-    reject(error)
+    reject(problem?.explain(error) ?? error)
   }
-  let timer: Timer | undefined = clock?.setTimer(ms, expire)
+  let timer: Timer | undefined = core?.env.clock.setTimer(ms, expire)
   const limit: SendLimit = {
     start(client) {
       timer ??= ((client as Origin).origin?.().options.env?.clock ?? nodeClock).setTimer(ms, expire)
@@ -72,6 +83,7 @@ function limited<T>(
     sending(target) {
       if (error !== undefined) throw error
       mayBeStored = true
+      problem ??= (target as { readonly [sendLimit]?: Timed })[sendLimit]?.core?.problem
       return target
     },
   }
