@@ -4,9 +4,9 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import type { Kafka } from '@klamm/client'
 import { type ClusterSpec, startCluster } from '@klamm/cluster'
+import { folderUrl } from '../integration/backup/folder-url.ts'
 import { eventually } from '../integration/eventually.ts'
 import { recordsOf } from './contents.ts'
 
@@ -14,7 +14,7 @@ const cli = join(import.meta.dirname, '../../packages/cli/src/main.ts')
 const tieredCount = 200
 
 export function backupUrl(directory: string): string {
-  return pathToFileURL(join(directory, 'store')).href
+  return folderUrl(directory, 'store')
 }
 
 /** A single broker on the directory `name`. */

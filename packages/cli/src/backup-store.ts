@@ -74,6 +74,7 @@ export function inMebibytes({ moved }: Progress): OnProgress {
 /** Prints what is wrong with the backup or the request, and throws Exit. */
 export async function explaining(run: () => Promise<void>): Promise<void> {
   const { RestoreError } = await import('@klamm/broker/restore')
+  const { MissingFolderError } = await import('@klamm/node/objects/keys')
   try {
     await run()
   } catch (error) {
@@ -82,7 +83,8 @@ export async function explaining(run: () => Promise<void>): Promise<void> {
     printStatus(`klamm: ${message}`)
     if (code === 'ambiguous') printStatus('klamm: choose one with --history')
     if (code === 'layout') throw new Exit('usage')
-    if (code === 'empty' || code === 'noPoint') throw new Exit('notFound')
+    if (code === 'empty' || code === 'noPoint' || error instanceof MissingFolderError)
+      throw new Exit('notFound')
     if (code !== 'missing' && code !== 'corrupt') throw new Exit('failed')
     printStatus('klamm: an earlier point may be intact; see `klamm backup ls --points` and --at')
     throw new Exit('unhealthy')

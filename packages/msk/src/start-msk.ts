@@ -168,7 +168,8 @@ export async function startMskWith(
     })
   const random = systemRandom()
   const deleteObjects = (id: string) => rm(objectsOf(id), { recursive: true, force: true })
-  const context = { store, specOf, deleteObjects, clock, random, log }
+  const prepareObjects = (id: string) => mkdir(objectsOf(id), { recursive: true, mode: 0o700 })
+  const context = { store, specOf, prepareObjects, deleteObjects, clock, random, log }
   const clusters = stack.use(new Clusters({ ...context, provisioned, lowestPort: brokerPort }))
   const services = { store, clusters, specOf, secrets, random, log, storeUnsupported, strict }
   const app = newApp({ services, keys, clock })

@@ -6,6 +6,7 @@ import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { expect, test } from 'vitest'
 import { testCluster } from '../test-cluster.ts'
+import { folderUrl } from './folder-url.ts'
 
 const root = temporaryDirectory()
 
@@ -19,7 +20,7 @@ test('a cluster without a backup says so', async () => {
 test('after a restart whose rounds fail, the age counts from the last point', async () => {
   const path = join(root, 'stale')
   const spec = { zones: 1, dataDirectory: join(root, 'disks'), logLevel: 'silent' } as const
-  const backup = { url: `file://${path}`, intervalMs: 3_600_000 }
+  const backup = { url: folderUrl(path), intervalMs: 3_600_000 }
   {
     await using cluster = await testCluster({ ...spec, backup })
     await cluster.client().admin().backUpNow()
@@ -47,7 +48,7 @@ test('after a restart whose rounds fail, the age counts from the last point', as
 
 test('every broker makes a point on request, and names the problem of a failing store', async () => {
   const path = join(root, 'points')
-  const backup = { url: `file://${path}`, intervalMs: 3_600_000 }
+  const backup = { url: folderUrl(path), intervalMs: 3_600_000 }
   await using cluster = await testCluster({ mode: 'inline', backup, logLevel: 'silent' })
   await cluster
     .client()

@@ -18,6 +18,7 @@ import { freePorts } from '../free-ports.ts'
 import { klamm } from '../klamm-command.ts'
 import { finished, startKlamm } from '../klamm-process.ts'
 import { testCluster } from '../test-cluster.ts'
+import { folderUrl } from './folder-url.ts'
 
 const { signal } = new AbortController()
 const root = temporaryDirectory()
@@ -51,7 +52,7 @@ async function endpoint(listener: RequestListener): Promise<string> {
 }
 
 test('a broker file configures a backup', async () => {
-  const [port, url] = [await freePorts(2), `file://${root}/of-file`]
+  const [port, url] = [await freePorts(2), folderUrl(root, 'of-file')]
   const file = join(root, 'broker.yaml')
   const text = `
 id: 1
@@ -71,7 +72,7 @@ backup: { url: '${url}', intervalMs: 200 }`
 })
 
 test('cluster.yaml configures a backup', async () => {
-  const [port, url] = [await freePorts(1), `file://${root}/of-spec`]
+  const [port, url] = [await freePorts(1), folderUrl(root, 'of-spec')]
   const file = join(root, 'cluster.yaml')
   const text = `
 name: lab
@@ -194,7 +195,7 @@ test('a store that hangs, fails or cuts connections fails no request, and gets f
 test('retention goes on deleting records while the store is unusable', async () => {
   const path = join(root, 'unusable')
   const config = { 'log.retention.check.interval.ms': 100 }
-  const backup = { url: `file://${path}`, intervalMs: 100 }
+  const backup = { url: folderUrl(path), intervalMs: 100 }
   await using cluster = await testCluster({ zones: 1, backup, config, logLevel: 'silent' })
   const [admin, producer] = [cluster.client().admin(), cluster.client().producer()]
   const configs = { 'retention.bytes': 3 * valueBytes }

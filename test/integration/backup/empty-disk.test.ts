@@ -8,6 +8,7 @@ import { type BrokerOptions, type ServiceBroker, startBroker, startCluster } fro
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { credentials, guardAws, region } from '../aws/guard.ts'
 import { freePorts } from '../free-ports.ts'
+import { klamm } from '../klamm-command.ts'
 import { mockS3 } from './aws-mocks.ts'
 
 const root = temporaryDirectory()
@@ -40,7 +41,12 @@ function start(store: string, backup: Backup = {}, options: BrokerOptions = {}) 
 /** Without `leadsTo`, the instance finds only itself, and may found a cluster. */
 async function joining(leadsTo?: string): Promise<BrokerOptions> {
   const listen = `127.0.0.1:${await freePorts(1)}`
-  return { join: leadsTo ?? listen, expect: 1, peers: { listen, secret } }
+  return {
+    join: leadsTo ?? listen,
+    previewJoin: leadsTo ?? listen,
+    expect: 1,
+    peers: { listen, secret },
+  }
 }
 
 /** Resolves with the number of records that the broker had. */
@@ -88,10 +94,11 @@ async function production(size: 1 | 3) {
   }
 }
 
-type Outcome = 'restores' | 'forks' | 'starts empty' | { fails: string } | { waits: string }
+type Outcome = 'restores' | 'starts empty' | { fails: string } | { waits: string }
 type Row = [holder: 'runs' | 'has ended', join: 'no' | 'its own' | "the holder's", RunsAs, Outcome]
 
 const joinsOnly = { waits: 'no new cluster is formed' }
+const isLarger = { fails: 'the backup of a cluster of 3' }
 const isUsed = { waits: 'another cluster or instance is using the backup' }
 
 const either: Row[] = [
@@ -120,10 +127,11 @@ const tables: [1 | 3, Row[]][] = [
     3,
     [
       ...either,
-      ['runs', 'no', 'one-off', { fails: 'a cluster serves' }],
+      ['runs', 'no', 'one-off', isLarger],
+      ['runs', 'no', 'service', isLarger],
       ['runs', "the holder's", 'preview', { fails: 'leads this preview' }],
-      ['has ended', 'no', 'service', 'forks'],
-      ['has ended', 'no', 'one-off', 'forks'],
+      ['has ended', 'no', 'service', isLarger],
+      ['has ended', 'no', 'one-off', isLarger],
     ],
   ],
 ]
@@ -154,10 +162,7 @@ describe.each(tables)('a backup of %i instances', (size, rows) => {
           await expect.poll(health, patience).toContain(outcome.waits)
         else expect(await append(broker)).toBe(outcome === 'starts empty' ? 0 : 1)
       }
-      expect(historiesIn(store)).toHaveLength(outcome === 'forks' ? 2 : 1)
-      expect(started.text().includes('runs on a copy')).toBe(
-        outcome === 'forks' && runsAs === 'one-off',
-      )
+      expect(historiesIn(store)).toEqual(['original'])
     },
   )
 
@@ -174,47 +179,29 @@ describe.each(tables)('a backup of %i instances', (size, rows) => {
     }
   })
 
-  test.runIf(size === 3)('is copied at once by a service without a lease', async () => {
-    {
-      await using copy = await start(holder.store, { lease: false }).broker
-      expect(await append(copy)).toBeGreaterThan(0)
-    }
-    for (const id of historiesIn(holder.store).filter(each => each !== 'original'))
-      rmSync(join(holder.store, id), { recursive: true })
+  test.runIf(size === 3)('refuses a copy of one broker that takes no lease', async () => {
+    await expect(start(holder.store, { lease: false }).broker).rejects.toThrow(isLarger.fails)
+    const backup = { url: `file://${holder.store}`, restoreIfEmpty: true }
+    const spec = { zones: 1, mode: 'inline', dataDirectory: temporaryDirectory(root) } as const
+    await expect(startCluster({ ...spec, backup })).rejects.toThrow(isLarger.fails)
   })
 
   test.runIf(size === 3)('is reported as unusable while it has a second history', async () => {
-    const { logger, text } = newLog()
-    const dataDirectory = temporaryDirectory(root)
-    const backup = { url: `file://${holder.store}`, restoreIfEmpty: true }
-    const copy = await startCluster({ zones: 1, mode: 'inline', dataDirectory, backup, logger })
+    const [backup, dataDirectory] = [`file://${holder.store}`, temporaryDirectory(root)]
+    const { err } = await klamm('restore', backup, '--data', dataDirectory, '--zones', '1')
+    expect(err).toContain('it replaces the old cluster')
+    const spec = { zones: 1, mode: 'inline', logLevel: 'silent', dataDirectory, backup } as const
+    await using copy = await startCluster(spec)
     await append(copy)
     await copy.client().admin().backUpNow()
     await copy.close()
     expect(historiesIn(holder.store)).toHaveLength(2)
-    expect(text()).toContain('under a lease, which this start ignores')
     const reasons = async () => `${(await holder.broker.health()).cluster.reasons}`
     await expect.poll(reasons, patience).toContain('empty disks would not restore')
     for (const id of historiesIn(holder.store).filter(each => each !== 'original'))
       rmSync(join(holder.store, id), { recursive: true })
     await expect.poll(reasons, patience).not.toContain('empty disks would not restore')
   })
-
-  test.runIf(size === 3)(
-    'makes a service without join wait until the cluster ends',
-    async () => {
-      const next = start(holder.store)
-      await expect.poll(next.text, patience).toContain('does not hand over')
-      await expect.poll(holder.health, patience).toContain('is waiting for the lease')
-      const count = await append(holder.broker)
-      await holder.broker.client().admin().backUpNow()
-      expect(historiesIn(holder.store)).toEqual(['original'])
-      await holder.close()
-      await using broker = await next.broker
-      expect(await append(broker)).toBe(count + 1)
-    },
-    120_000,
-  )
 })
 
 describe('an empty backup', () => {
@@ -256,7 +243,7 @@ describe('an empty backup', () => {
   })
 })
 
-test('an instance whose backup is deleted takes a new lease, each time', async () => {
+test('an instance whose backup is deleted and created again takes a new lease, each time', async () => {
   await using holder = await production(1)
   const { store, broker, health } = holder
   const lease = join(store, 'original', 'lease')
@@ -264,6 +251,8 @@ test('an instance whose backup is deleted takes a new lease, each time', async (
     // In one step, so that the broker does not write into a folder that is half deleted.
     renameSync(store, `${store}.deleted`)
     rmSync(`${store}.deleted`, { recursive: true })
+    await expect.poll(health, patience).toContain('does not exist: mount')
+    mkdirSync(store)
     await expect.poll(() => readdirSync(lease), patience).toContain('0000000001')
     await expect.poll(health, patience).not.toContain('refuses clients')
     expect(await append(broker)).toBe(count)
@@ -281,6 +270,7 @@ test('an instance waits while its lease is gone, until it is back or given up', 
     expect(await append(broker)).toBe(count)
   }
   renameSync(store, `${store}.away`)
+  mkdirSync(store)
   await expect.poll(health, patience).toContain('the lease has vanished')
   rmSync(store, { recursive: true, force: true })
   renameSync(`${store}.away`, store)
@@ -292,6 +282,7 @@ test('an instance waits while its lease is gone, until it is back or given up', 
   await serves(2)
 
   renameSync(store, `${store}.deleted`)
+  mkdirSync(store)
   await expect.poll(health, patience).toContain('create the file original/lease/start-over')
   mkdirSync(lease, { recursive: true })
   writeFileSync(join(lease, 'start-over'), '')

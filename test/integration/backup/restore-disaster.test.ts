@@ -16,6 +16,7 @@ import { freePorts } from '../free-ports.ts'
 import { klamm } from '../klamm-command.ts'
 import { bundledCommand } from '../package/bundled.ts'
 import { testConfig } from '../test-cluster.ts'
+import { folderUrl } from './folder-url.ts'
 
 const root = temporaryDirectory()
 
@@ -24,7 +25,7 @@ const ids = [0, 1, 2]
 const firstPort = await freePorts(2 * ids.length)
 const brokers = ids.map(id => `127.0.0.1:${firstPort + 2 * id}`)
 const dataOf = (id: number): string => join(root, `data-${id}`)
-const url = `file://${join(root, 'bucket')}`
+const url = folderUrl(root, 'bucket')
 const soon = { timeout: 120_000, interval: 200 }
 const partitionCount = 3
 

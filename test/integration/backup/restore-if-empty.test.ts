@@ -1,6 +1,6 @@
 // `backup.restoreIfEmpty`: every run has a new disk, and only the graceful close makes a point.
 
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { RestorePoint } from '@klamm/broker/restore'
@@ -11,12 +11,13 @@ import { restoreDirectory } from '@klamm/node/objects/restore-directory'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from '../free-ports.ts'
 import { testCluster } from '../test-cluster.ts'
+import { folderUrl } from './folder-url.ts'
 
 const root = temporaryDirectory()
 
 const newDisk = (): string => temporaryDirectory(root)
 const backupIn = (name: string) => {
-  return { url: `file://${join(root, name)}`, intervalMs: 3_600_000, restoreIfEmpty: true }
+  return { url: folderUrl(root, name), intervalMs: 3_600_000, restoreIfEmpty: true }
 }
 
 function instance(name: string, options: BrokerOptions = {}) {
@@ -99,32 +100,73 @@ test('a cluster whose deploy is rolled back loses nothing', async () => {
   expect(await append(next.client())).toBe(2)
 })
 
-test('after a drill on the same URL, the history must be named', async () => {
-  const backup = backupIn('drill')
-  await using production = await instance('drill')
-  await append(production.client())
-  await production.close()
-  const { signal } = new AbortController()
-  const path = newDisk()
+/** Restores the newest point by hand. Resolves with the directory and its history. */
+async function restored(name: string): Promise<{ dataDirectory: string; history: string }> {
+  const [{ signal }, path] = [new AbortController(), newDisk()]
+  const point = await RestorePoint.open(openObjectStore(backupIn(name)), {}, signal)
   const brokers = [{ brokerId: 1, zone: 'a', isVoter: true }]
-  const point = await RestorePoint.open(openObjectStore(backup), {}, signal)
-  const copyId = await restoreDirectory(point, { path, brokers, onProgress: () => {} }, signal)
-  await using copy = await instance('drill', { dataDirectory: path })
-  await append(copy.client())
-  await copy.close()
+  const history = await restoreDirectory(point, { path, brokers, onProgress() {} }, signal)
+  return { dataDirectory: path, history }
+}
 
-  await expect(instance('drill')).rejects.toThrow(/several histories: original .*backup\.history/)
-  for (const [history, offset] of [
-    ['original', 1],
-    [copyId, 2],
-  ] as const) {
-    await using broker = await instance('drill', { backup: { ...backup, history } })
+test('a restore replaces the old history, whatever backup.history says', async () => {
+  const backup = { ...backupIn('replaced'), history: 'original' }
+  const env = { KLAMM_BROKER_BACKUP_HISTORY: 'original' }
+  for (const offset of [0, 1, 2, 3, 4]) {
+    const { dataDirectory } = offset % 2 ? await restored('replaced') : { dataDirectory: newDisk() }
+    await using broker = await instance('replaced', { dataDirectory, backup, env })
     expect(await append(broker.client())).toBe(offset)
   }
-  const larger = { dataDirectory: newDisk(), backup: { ...backup, history: 'original' } }
-  await expect(testCluster(larger)).rejects.toThrow('has 1 brokers, not 3')
-  const elsewhere = { backup: { ...backupIn('no-drill'), history: copyId } }
-  await expect(instance('no-drill', elsewhere)).rejects.toThrow('there is no backup')
+  await using cluster = await member('replaced', backup)
+  expect(await append(cluster.client())).toBe(5)
+}, 120_000)
+
+test('after a drill beside production, starts are refused until its folder is moved', async () => {
+  await using production = await instance('drill')
+  await append(production.client())
+  await production.client().admin().backUpNow()
+  const { dataDirectory, history } = await restored('drill')
+  await using copy = await instance('drill', { dataDirectory })
+  await append(copy.client())
+  await copy.close()
+  for (const _ of [1, 2]) await append(production.client())
+  await production.close()
+
+  const refusal = /at the same time, original .*move their folders/
+  await expect(instance('drill')).rejects.toThrow(refusal)
+  await using founder = await member('drill')
+  await expect(founder.ready()).rejects.toThrow(refusal)
+  renameSync(join(root, 'drill', history), join(root, history))
+  await using next = await instance('drill')
+  expect(await append(next.client())).toBe(3)
+})
+
+test('a cluster of another size, and a script without a lease, are refused', async () => {
+  await using production = await instance('size')
+  await append(production.client())
+  await production.close()
+  await expect(clusterOf('size', { zones: 3 })).rejects.toThrow('a cluster of 1, which would not')
+  const backup = { ...backupIn('size'), runsAs: 'one-off', lease: false } as const
+  await expect(instance('size', { backup })).rejects.toThrow('without a lease, this one-off')
+  expect(readdirSync(join(root, 'size')).sort()).toEqual(['klamm-backup.json', 'original'])
+})
+
+test("nothing starts while the backup's folder is not mounted, or creates it", async () => {
+  const [mountPoint, dataDirectory] = [newDisk(), newDisk()]
+  const url = `file://${mountPoint}/orders`
+  const refusal = { name: 'ConfigError', message: expect.stringContaining('does not exist: mount') }
+  const restoring = { url, restoreIfEmpty: true }
+  const preview = { ...restoring, runsAs: 'preview' } as const
+  for (const backup of [restoring, { ...restoring, lease: false }, preview, url]) {
+    await expect(instance('unused', { dataDirectory, backup })).rejects.toMatchObject(refusal)
+    await expect(clusterOf('unused', { backup })).rejects.toMatchObject(refusal)
+  }
+  await using founder = await member('unused', { url })
+  const health = async () => JSON.stringify(await founder.health())
+  await expect.poll(health, { timeout: 60_000 }).toContain('does not exist: mount')
+  expect(readdirSync(mountPoint)).toEqual([])
+  mkdirSync(join(mountPoint, 'orders'))
+  await founder.ready()
 })
 
 test('a prefix that was claimed but has no point starts empty, with its cluster id', async () => {
@@ -144,14 +186,15 @@ test('a prefix that was claimed but has no point starts empty, with its cluster 
 })
 
 test('a store that cannot be read does not count as empty', async () => {
+  const backup = { url: `file://${join(root, 'file')}`, restoreIfEmpty: true }
   writeFileSync(join(root, 'file'), '')
   const dataDirectory = newDisk()
   const problem = {
     name: 'ConfigError',
     message: expect.stringContaining('restoreIfEmpty: cannot'),
   }
-  await expect(instance('file', { dataDirectory })).rejects.toMatchObject(problem)
-  const spec = { mode: 'inline', dataDirectory, backup: backupIn('file') } as const
+  await expect(instance('unused', { dataDirectory, backup })).rejects.toMatchObject(problem)
+  const spec = { mode: 'inline', dataDirectory, backup } as const
   await expect(startCluster(spec)).rejects.toMatchObject(problem)
   expect(readdirSync(dataDirectory).filter(name => !name.startsWith('.'))).toEqual([])
 })
@@ -225,26 +268,10 @@ test("a preview cannot join the backup's cluster, and a one-off process can", as
   await using production = await member('guests', {}, port, { peers })
   await append(production.client())
   await production.client().admin().backUpNow()
-  await using preview = await member('guests', { runsAs: 'preview' }, port)
+  await expect(member('guests', { runsAs: 'preview' }, port)).rejects.toThrow('Set previewJoin')
+  const previewJoin = peers.listen
+  await using preview = await member('guests', { runsAs: 'preview' }, port, { previewJoin })
   await expect(preview.ready()).rejects.toThrow('leads this preview')
   await using script = await member('guests', { runsAs: 'one-off' }, port)
   expect(await append(script.client())).toBe(1)
-})
-
-test('a cluster does not restore a history that another one has overtaken', async () => {
-  await using production = await instance('overtaken')
-  await append(production.client())
-  await production.close()
-  const [{ signal }, path] = [new AbortController(), newDisk()]
-  const point = await RestorePoint.open(openObjectStore(backupIn('overtaken')), {}, signal)
-  const brokers = [{ brokerId: 1, zone: 'a', isVoter: true }]
-  const history = await restoreDirectory(point, { path, brokers, onProgress() {} }, signal)
-  await using copy = await instance('overtaken', { dataDirectory: path })
-  await append(copy.client())
-  await copy.close()
-
-  await using outdated = await member('overtaken', { history: 'original' })
-  await expect(outdated.ready()).rejects.toThrow('has newer points')
-  await using restored = await member('overtaken', { history })
-  expect(await append(restored.client())).toBe(2)
 })

@@ -8,11 +8,12 @@ import { startBroker, startCluster } from '@klamm/cluster'
 import { beforeAll, expect, test, vi } from 'vitest'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
+import { folderUrl } from './folder-url.ts'
 
 const root = temporaryDirectory()
 
 const bucket = join(root, 'bucket')
-const url = `file://${bucket}`
+const url = folderUrl(bucket)
 const config = {
   'offsets.topic.num.partitions': 1,
   'transaction.state.log.num.partitions': 1,
@@ -238,7 +239,8 @@ test.each([
   [[url, '--at', 'noon'], 2, 'must be a time'],
   [[url, '--at', '2001-01-01T00:00Z'], 3, 'no restore point at or before 2001'],
   [[url, '--history', 'other'], 3, 'it has: original'],
-  [[`file://${root}/nothing`], 3, 'there is no backup in'],
+  [[folderUrl(root, 'empty')], 3, 'there is no backup in'],
+  [[`file://${root}/nothing`], 3, 'does not exist: mount'],
   [['s3://key:hunter2@bucket/p'], 1, 'must not contain credentials'],
   [[url, '--zones', '0'], 1, 'zones'],
   [[url, '--ids', '1,1'], 2, 'different broker ids'],

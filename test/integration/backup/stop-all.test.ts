@@ -5,10 +5,11 @@ import { temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
 import { freePorts } from '../free-ports.ts'
+import { folderUrl } from './folder-url.ts'
 
 test('three instances that close together leave a point with the last job', async () => {
   const root = temporaryDirectory()
-  const backup = { url: `file://${join(root, 'backup')}`, intervalMs: 3_600_000 }
+  const backup = { url: folderUrl(root, 'backup'), intervalMs: 3_600_000 }
   const common = { mode: 'inline', logLevel: 'silent', env: {}, backup } as const
   const port = await freePorts(3)
   const addresses = [0, 1, 2].map(index => `127.0.0.1:${port + index}`)

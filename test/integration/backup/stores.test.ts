@@ -3,7 +3,7 @@
 
 import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { join } from 'node:path'
+import { readdirSync } from 'node:fs'
 import type { ObjectStore } from '@klamm/base/env'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { RestorePoint } from '@klamm/broker/restore'
@@ -13,6 +13,7 @@ import { SimObjectStore, SimWorld } from '@klamm/sim'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { credentials, guardAws } from '../aws/guard.ts'
 import { testCluster } from '../test-cluster.ts'
+import { folderUrl } from './folder-url.ts'
 import { hasS3Server, type S3Server, startS3Server } from './s3-server.ts'
 
 interface Harness {
@@ -120,7 +121,31 @@ describe('the simulated store', () => {
 })
 
 describe('a directory', () => {
-  testContract(prefix => ({ store: openObjectStore(`file://${root}/${prefix}`) }))
+  testContract(prefix => ({ store: openObjectStore(folderUrl(root, prefix)) }))
+
+  test('that is missing is unavailable instead of empty, and is not created', async () => {
+    const parent = temporaryDirectory(root)
+    const store = openObjectStore(`file://${parent}/unmounted`)
+    for (const call of [
+      () => textIn(store, 'a/k'),
+      () => namesIn(store, ''),
+      () => namesIn(store, 'a/'),
+      () => store.put('k', bytesOf('v'), signal),
+      () => store.putIfAbsent('a/b/k', bytesOf('v'), signal),
+      () => store.delete('k', signal),
+      async () => await store.hasConditionalWrites?.(signal),
+    ]) {
+      const message = expect.stringContaining('does not exist: mount')
+      await expect(call()).rejects.toMatchObject({ code: 'unavailable', message })
+    }
+    expect(readdirSync(parent)).toEqual([])
+  })
+
+  test('has conditional writes, and the check leaves no file', async () => {
+    const path = temporaryDirectory(root)
+    expect(await openObjectStore(folderUrl(path)).hasConditionalWrites?.(signal)).toBe(true)
+    expect(readdirSync(path)).toEqual([])
+  })
 })
 
 if (!hasS3Server) console.warn('SeaweedFS is not installed, so the tests on S3 are skipped')
@@ -209,7 +234,7 @@ test('many calls can share a signal without a warning about its listeners', asyn
   const warnings: string[] = []
   const onWarning = ({ name }: Error): void => void warnings.push(name)
   process.on('warning', onWarning)
-  const store = openObjectStore(`file://${join(root, 'shared-signal')}`)
+  const store = openObjectStore(folderUrl(root, 'shared-signal'))
   await Promise.all(Array.from({ length: 20 }, (_, i) => store.put(`${i}`, bytesOf('a'), shared)))
   process.off('warning', onWarning)
   expect(warnings).not.toContain('MaxListenersExceededWarning')

@@ -1,7 +1,6 @@
 // KafkaJS reads a tiered topic of a real cluster, whose store is a directory or an S3 server.
 
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { startCluster } from '@klamm/cluster'
 import { Kafka, logLevel } from 'kafkajs'
@@ -9,6 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { guardAws } from '../aws/guard.ts'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
+import { folderUrl } from './folder-url.ts'
 import { hasS3Server, startS3Server } from './s3-server.ts'
 
 const root = temporaryDirectory()
@@ -17,7 +17,7 @@ const topic = 'history'
 const patience = { timeout: 60_000 }
 
 describe('KafkaJS reads committed records that are only in the store, and finds them by time', () => {
-  test('in a directory', () => expectTieredReads(pathToFileURL(join(root, 'read')).href), 180_000)
+  test('in a directory', () => expectTieredReads(folderUrl(root, 'read')), 180_000)
 
   test.skipIf(!hasS3Server)('in S3', { timeout: 300_000 }, async () => {
     await using _guard = await guardAws()
@@ -27,7 +27,7 @@ describe('KafkaJS reads committed records that are only in the store, and finds 
 })
 
 test('klamm restore --continue-history leaves the tier in the store', async () => {
-  const url = pathToFileURL(join(root, 'continued')).href
+  const url = folderUrl(root, 'continued')
   const backup = { url, intervalMs: 200 }
   const keys = Array.from({ length: 400 }, (_, i) => `${i}`)
   {

@@ -6,13 +6,14 @@ import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
+import { folderUrl } from './folder-url.ts'
 
 const root = temporaryDirectory()
 
 const patience = { timeout: 60_000, interval: 20 }
 
 test('a deleted object is uploaded again, and the next restore has its records', async () => {
-  const url = `file://${join(root, 'backup')}`
+  const url = folderUrl(root, 'backup')
   const data = join(root, 'backup', 'original', 'data')
   const options = { zones: 1, mode: 'inline', logLevel: 'silent' } as const
   await using cluster = await testCluster({ ...options, backup: { url, intervalMs: 100 } })
@@ -55,7 +56,7 @@ test('a deleted object is uploaded again, and the next restore has its records',
 })
 
 test('a point without the leader of a partition is marked in ls, health and restore', async () => {
-  const url = `file://${join(root, 'incomplete')}`
+  const url = folderUrl(root, 'incomplete')
   const backup = { url, intervalMs: 200 }
   await using cluster = await testCluster({ mode: 'inline', logLevel: 'silent', backup })
   const admin = cluster.client().admin()

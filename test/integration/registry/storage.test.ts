@@ -1,11 +1,11 @@
 // Where the registry's state lives: backups, a test cluster's reset, the memory budget, and a topic
 // that another registry has written.
 
-import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
 import { startTestCluster } from '../../../packages/testing/src/test-cluster/index.ts'
+import { folderUrl } from '../backup/folder-url.ts'
 import { freePorts } from '../free-ports.ts'
 import { testCluster } from '../test-cluster.ts'
 import { codeOf, record, restAt } from './rest.ts'
@@ -23,7 +23,7 @@ test('an instance with a new disk gets its schemas and its highest id from the b
       mode: 'inline',
       logLevel: 'error',
       dataDirectory: temporaryDirectory(root),
-      backup: { url: `file://${join(root, 'backup')}`, restoreIfEmpty: true },
+      backup: { url: folderUrl(root, 'backup'), restoreIfEmpty: true },
       env: { KLAMM_BROKER_SCHEMA_REGISTRY: 'true', KLAMM_BROKER_SCHEMA_REGISTRY_PORT: `${port}` },
     })
     await broker.ready()

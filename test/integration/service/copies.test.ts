@@ -2,10 +2,10 @@
 
 import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
+import { folderUrl } from '../backup/folder-url.ts'
 import { bullmqOn } from '../bullmq/bullmq-objects.ts'
 import { freePorts } from '../free-ports.ts'
 import { klamm } from '../klamm-command.ts'
@@ -21,7 +21,7 @@ function site() {
     await Promise.all(started.map(broker => broker.close({ timeoutMs: 0 })))
   })
   const path = (name: string): string => join(root, name)
-  const url = (name = 'bucket'): string => pathToFileURL(path(name)).href
+  const url = (name = 'bucket'): string => folderUrl(path(name))
   async function start(name: string, options: BrokerOptions = {}): Promise<ServiceBroker> {
     const common = { mode: 'inline', logLevel: 'silent', env: {}, config } as const
     const broker = await startBroker({ ...common, dataDirectory: path(name), ...options })

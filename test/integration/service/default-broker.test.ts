@@ -1,12 +1,13 @@
 // Programs in a workspace that use a queue without saying where its jobs are stored.
 
 import { once } from 'node:events'
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
-import { directoryWarning } from '@klamm/cluster/internal/service/directory-warnings'
+import { startBroker } from '@klamm/cluster'
+import { checkLasting, workspaceWarning } from '@klamm/cluster/internal/service/directory-checks'
 import { expect, onTestFinished, test } from 'vitest'
 import { workspaceTarget } from '../../../packages/cli/src/workspace-target.ts'
 import { bundledApplication } from '../package/bundled.ts'
@@ -96,9 +97,26 @@ test('a definition follows a test cluster through a reset and a fake date', asyn
   expect((await run('tests', program)).stdout).toMatch(/^0 1 .*test cluster was closed/)
 })
 
-test('a data directory in build output, or in one package, gets a warning', () => {
-  expect(directoryWarning('./data', '/app/.next/standalone')).toMatch(/inside \.next/)
-  expect(directoryWarning('./data', join(root, 'api'))).toMatch(/do not share it/)
-  expect(directoryWarning('../data', join(root, 'api'))).toBeUndefined()
-  expect(directoryWarning('/var/lib/jobs', '/app/.next/standalone')).toBeUndefined()
+test('a data directory in one package gets a warning', () => {
+  expect(workspaceWarning('./data', join(root, 'api'))).toMatch(/do not share it/)
+  expect(workspaceWarning('../data', join(root, 'api'))).toBeUndefined()
+})
+
+test('a data directory that a build deletes is refused', async () => {
+  const app = temporaryDirectory()
+  writeFileSync(join(app, 'package.json'), '{}')
+  for (const [given, cwd, problem] of [
+    ['./data', '/app/.next/standalone', 'inside .next'],
+    ['node_modules/.cache/jobs', '/app', 'inside node_modules'],
+    ['data', '/usr/lib/node_modules/app', 'inside node_modules'],
+    ['dist/data', '/app', 'inside dist'],
+    ['data', join(app, 'build', 'server'), 'inside build'],
+    ['~/jobs', '/app', '~ is not expanded'],
+  ] as const)
+    expect(() => checkLasting(given, cwd)).toThrow(problem)
+  checkLasting('/var/lib/jobs', '/app/.next/standalone')
+  checkLasting('/mnt/build/jobs', '/app')
+  const dataDirectory = join(app, '.next', 'data')
+  await expect(startBroker({ dataDirectory, env: {} })).rejects.toThrow('would delete all jobs')
+  expect(existsSync(dataDirectory)).toBe(false)
 })

@@ -39,6 +39,7 @@ test.each(['worker', 'process'])(
     else if (process.send) chatter(message => process.send(message, () => {}))
     process.on('worker', worker => chatter(message => worker.postMessage(message)))`
     const program = `const backup = new URL('store', import.meta.url).href
+    ;(await import('node:fs')).mkdirSync(new URL(backup))
     const cluster = await klamm.startCluster({ mode: '${mode}', zones: 1, dataDirectory: 'data', backup })
     await cluster.ready()
     const mail = await cluster.client().queue('mail')

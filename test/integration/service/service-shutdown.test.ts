@@ -126,7 +126,7 @@ test('any value of defaults is accepted', async () => {
 })
 
 test('an exit that leaves data behind has the code 75', async () => {
-  const path = join(temporaryDirectory(), 'backup')
+  const path = temporaryDirectory(temporaryDirectory())
   const program = `await mail.add('send')
     fs.renameSync('${path}', '${path}-away')
     fs.writeFileSync('${path}', '')

@@ -6,6 +6,7 @@ import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka, type KafkaError } from '@klamm/client'
 import { type BrokerOptions, type ServiceBroker, startBroker, startCluster } from '@klamm/cluster'
 import { expect, test, vi } from 'vitest'
+import { folderUrl } from '../backup/folder-url.ts'
 import { freePorts } from '../free-ports.ts'
 import { startKlamm } from '../klamm-process.ts'
 
@@ -14,7 +15,7 @@ const root = temporaryDirectory()
 const newDisk = (): string => temporaryDirectory(root)
 const patiently = { timeout: 60_000 }
 const backupIn = (name: string, leaseMs = 15_000) => {
-  return { url: `file://${join(root, name)}`, intervalMs: 3_600_000, restoreIfEmpty: true, leaseMs }
+  return { url: folderUrl(root, name), intervalMs: 3_600_000, restoreIfEmpty: true, leaseMs }
 }
 
 async function instance(name: string, options: BrokerOptions = {}) {
@@ -198,7 +199,6 @@ test('without a lease an instance restores, and starts on its disk while the sto
   }
   expect(existsSync(join(path, 'original', 'lease'))).toBe(false)
   rmSync(path, { recursive: true })
-  writeFileSync(path, '')
-  await using broker = await instance('unleased', { backup, dataDirectory })
+  await using broker = await instance('unused', { backup, dataDirectory })
   expect(await append(broker)).toBe(2)
 })

@@ -2,7 +2,7 @@
 // current directory, and prints `STEP: ok`.
 
 import assert from 'node:assert/strict'
-import { readdirSync, writeSync } from 'node:fs'
+import { mkdirSync, readdirSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { pathToFileURL } from 'node:url'
 import { startBroker, startCluster, string } from 'klamm'
@@ -65,6 +65,7 @@ const steps = {
 
   /** A graceful close makes a restore point. */
   async restart() {
+    mkdirSync('backup', { recursive: true })
     const backup = pathToFileURL('backup').href
     const cluster = await start({ dataDirectory: 'my data', backup })
     await checkRecords(cluster.client())

@@ -4,7 +4,7 @@
 // LEASE-5 they restore only if no broker answers, and the old cluster then acknowledges nothing
 // LEASE-6 after the loss of all disks the service returns, with its last point and three replicas
 // LEASE-7 a cluster whose lease has vanished acknowledges nothing
-// LEASE-8 an instance without `join` does not start beside a cluster that holds the lease
+// LEASE-8 an instance without `join` does not start on the backup of a cluster, running or not
 
 import { type Random, seededRandom } from '@klamm/base'
 import {
@@ -259,14 +259,21 @@ class Run {
   async #startAlone(old: Service, saved: readonly string[]): Promise<void> {
     const onBug = (error: unknown) => void old.fleet.failures.push(error as Error)
     const site = { bucket: this.#bucket, leaseMs, backup: {}, onBug }
-    const script = new Instance(site, this.#world.node('script-11'), { oneOff: 'a test' })
-    await this.#runFor(leaseMs + this.#random.below(leaseMs))
-    demand('LEASE-8', script.state === 'failed', () => `a one-off process is ${script.state}`)
-    const service = new Instance(site, this.#world.node('service-12'))
-    await this.#runFor(4 * leaseMs)
-    demand('LEASE-8', service.state === 'starting', () => `a single instance is ${service.state}`)
-    service.kill()
-    await this.#loseDisks(old, saved)
+    let count = 10
+    const checkRefusal = async (cluster: string): Promise<void> => {
+      const instances = [{ oneOff: 'a test' }, {}].map(
+        marks => new Instance(site, this.#world.node(`alone-${++count}`), marks),
+      )
+      await this.#runFor(leaseMs + this.#random.below(leaseMs))
+      const states = instances.map(({ state }) => state)
+      const isRefused = states.every(state => state === 'failed')
+      demand('LEASE-8', isRefused, () => `beside a ${cluster} cluster, they are ${states}`)
+    }
+    await checkRefusal('running')
+    for (const slot of slots) old.fleet.crash(slot, 'process')
+    await checkRefusal('stopped')
+    for (const slot of slots) old.fleet.start(slot)
+    await this.#checkServes(old, saved)
   }
 
   async #leaveStandby(old: Service, saved: readonly string[]): Promise<void> {

@@ -13,6 +13,8 @@ import { BrokerDisk } from '../../../packages/broker/src/restore/broker-disk.ts'
 import { LostRecords } from '../../../packages/broker/src/restore/lost-records.ts'
 import { RestorePoint } from '../../../packages/broker/src/restore/restore-point.ts'
 import { BrokerListeners } from '../../../packages/broker/src/server/broker-listeners.ts'
+import { FileStore } from '../../../packages/node/src/objects/file-store.ts'
+import { MountedStore } from '../backup/hand-over/mounted-store.ts'
 import { simulateHandOvers } from '../backup/hand-over/simulation.ts'
 import { scenarioOf, slowUploadScenarioOf } from '../backup/scenario.ts'
 import { checkPoints, simulateBackup } from '../backup/simulation.ts'
@@ -36,6 +38,13 @@ function bug(invariant: RegExp, name: string, what: string, apply: () => Undo): 
 function handOverBug(invariant: RegExp, name: string, what: string, apply: () => Undo): Mutation {
   const hunt = async (seed: number): Promise<Error | undefined> =>
     violationOf(invariant, await simulateHandOvers(seed))
+  return { name: `backup-${name}`, what, apply, hunt }
+}
+
+/** Only every tenth seed has its backup in a folder. */
+function folderBug(invariant: RegExp, name: string, what: string, apply: () => Undo): Mutation {
+  const hunt = async (seed: number): Promise<Error | undefined> =>
+    violationOf(invariant, await simulateHandOvers(10 * seed))
   return { name: `backup-${name}`, what, apply, hunt }
 }
 
@@ -90,6 +99,25 @@ export const backupMutations: readonly Mutation[] = [
     'yields-to-crash-loop',
     'a failed build gets the lease again at once',
     () => getter(SingleInstance.prototype, 'declinesForMs', () => () => 0),
+  ),
+  folderBug(
+    /LEASE-1/,
+    'trusts-cached-absence',
+    'a name that NFS has cached as missing is missing',
+    () =>
+      method(FileStore.prototype, 'openFolders', original => {
+        return function (_key, signal) {
+          return original.call(this, '', signal)
+        }
+      }),
+  ),
+  folderBug(/LEASE-9/, 'creates-its-folder', 'an unmounted folder is taken for a new backup', () =>
+    method(FileStore.prototype, 'openFolders', original => {
+      return async function (key, signal) {
+        if (this instanceof MountedStore) this.hasLocalFolder = true
+        await original.call(this, key, signal)
+      }
+    }),
   ),
   {
     name: 'backup-acknowledges-after-last-point',

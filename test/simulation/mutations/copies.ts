@@ -7,6 +7,7 @@ import { ClusterLease } from '../../../packages/broker/src/lease/cluster-lease.t
 import { ClusterRestore } from '../../../packages/broker/src/lease/cluster-restore.ts'
 import { Lease } from '../../../packages/broker/src/lease/lease.ts'
 import { MountCheck } from '../../../packages/broker/src/lease/mount-check.ts'
+import { RestorePoint } from '../../../packages/broker/src/restore/restore-point.ts'
 import { AddressBook } from '../../../packages/node/src/peers/address-book.ts'
 import { OriginalWatch } from '../../../packages/node/src/peers/original-watch.ts'
 import { scenarioOf } from '../copies/scenario.ts'
@@ -84,14 +85,8 @@ export const copyMutations: readonly Mutation[] = [
   },
   {
     name: 'cluster-is-copied-by-single-instance',
-    what: 'an instance without join restores the backup of a running cluster',
-    apply: () =>
-      getter(Lease.prototype, 'isFree', original => {
-        return function () {
-          // The instances of the cluster itself start when nobody has held the lease.
-          return this.observed?.entry !== undefined || original.call(this)
-        }
-      }),
+    what: 'an instance without join takes the backup of a cluster for its own',
+    apply: () => getter(RestorePoint.prototype, 'brokerCount', () => () => 1),
     hunt: huntAfter('alone', 'LEASE-8'),
   },
   {

@@ -47,8 +47,10 @@ if (!values['default-young-generation']) {
   process.env.NODE_OPTIONS = `${process.env.NODE_OPTIONS ?? ''} --max-semi-space-size=8`
 }
 await using service = await Service.of(klamm)
+const backup = join(service.site.directory, 'backup')
+mkdirSync(backup, { recursive: true })
 await service.start(firstInstances, {
-  backup: { url: pathToFileURL(join(service.site.directory, 'backup')).href, retentionMs: keepMs },
+  backup: { url: pathToFileURL(backup).href, retentionMs: keepMs },
   config: { 'log.retention.check.interval.ms': keepMs / 4, 'log.roll.ms': keepMs },
 })
 for (const index of firstInstances) {

@@ -20,15 +20,14 @@ import {
   continuedPoint,
   logRestored,
   progressLog,
-  type WantedBackup,
 } from '../restore/continued-point.ts'
 import { restore } from '../restore/restore.ts'
 import { eraseStorage, storedIdentity } from '../storage/meta-store.ts'
 import { type ClusterLeaseOptions, newInstance } from './cluster-lease.ts'
 import { type Instance, isHolderAlive, lineageOf } from './core/lease-rules.ts'
-import { Lease } from './lease.ts'
+import { Lease, UnfitStoreError } from './lease.ts'
 
-export interface ClusterRestoreOptions extends ClusterLeaseOptions, WantedBackup {
+export interface ClusterRestoreOptions extends ClusterLeaseOptions {
   readonly zone: string | undefined
   /** Whether an empty cluster starts if the backup has no point. */
   readonly mayBootstrap: boolean
@@ -116,7 +115,7 @@ export class ClusterRestore implements AsyncDisposable {
     const onProgress = progressLog(env, point)
     // If another takes the lease meanwhile, its term is higher, and this broker never serves.
     await restore(point, env, { ...options, onProgress }, signal)
-    logRestored(env.log, found, found.history)
+    logRestored(env.log, found)
     env.log.warn('no instance had data, so the cluster was restored: any later writes are lost', {
       point: point.timeText,
       ageSeconds: Math.max(0, Math.round((env.clock.wallMs() - point.name.timeMs) / 1_000)),
@@ -138,14 +137,7 @@ export class ClusterRestore implements AsyncDisposable {
       'restored: check join and the network, or stop it'
     if (!lease.isFree)
       return this.#hasAnswer ? alive : "waiting for the backup's lease, to restore the cluster"
-    const { point, history, term, newer } = await this.#newest(signal)
-    if (newer !== undefined) {
-      // Its cluster may be running, with another lease.
-      throw new ConfigError(
-        `backup.restoreIfEmpty: the history "${newer}" has newer points than "${history}". Set ` +
-          'backup.history to it, or delete its folder if it is not needed',
-      )
-    }
+    const { point, history, term } = await this.#newest(signal)
     this.#term = term
     this.hasPoint = point !== undefined
     if (point === undefined && !mayBootstrap)
@@ -156,12 +148,7 @@ export class ClusterRestore implements AsyncDisposable {
 
   async #askHolder(signal: AbortSignal): Promise<Lease> {
     const { store } = this.#options
-    if ((await store.hasConditionalWrites?.(signal)) === false) {
-      throw new ConfigError(
-        `backup.restoreIfEmpty: ${store.location} does not support conditional writes ` +
-          "(If-None-Match), which a cluster's lease needs",
-      )
-    }
+    if ((await store.hasConditionalWrites?.(signal)) === false) throw new UnfitStoreError(store)
     const { history } = await this.#newest(signal)
     const onUpdate = (): void => {
       this.#hasAnswer ||= lease.observed !== undefined && isHolderAlive(lease.observed)
@@ -192,8 +179,8 @@ export class ClusterRestore implements AsyncDisposable {
   }
 
   #newest(signal: AbortSignal): Promise<Continued> {
-    const history = this.#lease?.history ?? this.#options.history
-    return continuedPoint(this.#options.store, { history }, undefined, signal)
+    const ownHistory = this.#lease?.history
+    return continuedPoint(this.#options.store, { ownHistory }, undefined, signal)
   }
 }
 

@@ -29,8 +29,22 @@ export interface LeaseOptions {
   readonly store: ObjectStore
   readonly history: string
   readonly self: Instance
+  /** Whether every attempt fails with UnfitStoreError on a store without conditional writes. */
+  readonly checksStore?: boolean
   /** Called after every attempt to read or write, also if nothing has changed. */
   readonly onUpdate: () => void
+}
+
+/** On a store without conditional writes, two instances could hold the lease at once. */
+export class UnfitStoreError extends ObjectStoreError {
+  constructor({ location }: ObjectStore) {
+    super(
+      'denied',
+      `${location} does not support conditional writes (If-None-Match in S3, hard links in a ` +
+        'directory), which the lease needs: use another store. A single instance whose deploys ' +
+        'never overlap can set backup.lease to false',
+    )
+  }
 }
 
 /** Fractions of `leaseMs`. */
@@ -60,6 +74,7 @@ export class Lease {
   #questions: Questions | undefined
   /** Undefined until the first read. */
   #seen: { entry: LeaseEntry | undefined; number: number; sinceMs: number } | undefined
+  #isStoreFit = false
   #hasAsked = false
   #hasHeld = false
   /** When the current holder was first seen, on the monotonic clock. */
@@ -166,8 +181,10 @@ export class Lease {
   }
 
   async #attempt(outer: AbortSignal): Promise<void> {
-    const { clock, self, store } = this.#options
+    const { clock, self, store, checksStore } = this.#options
     try {
+      this.#isStoreFit ||= !checksStore || (await store.hasConditionalWrites?.(outer)) !== false
+      if (!this.#isStoreFit) throw new UnfitStoreError(store)
       await this.#exchange(undefined, outer)
       const next = this.observed && nextEntry(this.observed, self, this.#goal)
       if (next?.kind === 'held' && !this.isHeld) this.takenFrom = this.#seen?.entry

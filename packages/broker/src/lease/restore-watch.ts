@@ -4,11 +4,13 @@ import type { Clock, ObjectStore } from '@klamm/base/env'
 import type { CodedNotice } from '@klamm/protocol/health-codes'
 import { historyOf } from '../backup/core/history-record.ts'
 import type { MetadataImage } from '../metadata/index.ts'
-import { historyObstacle, type RestoreSettings } from '../restore/core/obstacle.ts'
+import { historyObstacle } from '../restore/core/obstacle.ts'
 import { historyIds, listBackup } from '../restore/listing.ts'
 import { ignoreStoreError } from './single-instance.ts'
 
-export interface RestoreWatchOptions extends Omit<RestoreSettings, 'own'> {
+export interface RestoreWatchOptions {
+  /** Whether the instances have `join`. A single one checks its store before it serves. */
+  readonly isCluster: boolean
   readonly clock: Clock
   readonly store: ObjectStore
   readonly leaseMs: number
@@ -23,7 +25,7 @@ const unconditional: CodedNotice = {
   code: 'other',
   message:
     "empty disks would not restore this cluster, because the backup's store does not support " +
-    'conditional writes (If-None-Match)',
+    'conditional writes (If-None-Match in S3, hard links in a directory)',
   isDegrading: false,
 }
 
@@ -57,10 +59,10 @@ export class RestoreWatch {
     if (`${own} ${ids}` === this.#settled) return
     const listing = ids.some(id => id !== own) ? await listBackup(store, signal) : undefined
     const { histories = [] } = listing ?? {}
-    const obstacle = historyObstacle(histories, { ...this.#options, own })
+    const obstacle = historyObstacle(histories, own)
     const isUnfit = isCluster && (await store.hasConditionalWrites?.(signal)) === false
     this.notices = [obstacle ?? [], isUnfit ? unconditional : []].flat()
     const havePoints = histories.every(({ manifests }) => manifests.some(each => each.isPoint))
-    this.#settled = havePoints && !obstacle?.isDegrading ? `${own} ${ids}` : undefined
+    this.#settled = havePoints && obstacle === undefined ? `${own} ${ids}` : undefined
   }
 }

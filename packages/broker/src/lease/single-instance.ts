@@ -9,7 +9,6 @@ import type { ManifestName } from '../backup/core/names.ts'
 import { type DiskPlace, hasMoved, writerTimesMs } from '../backup/core/writer-rules.ts'
 import type { Refusal, ServingLease } from '../request/lease-gate.ts'
 import type { RestoredBroker, RestoreEnv } from '../restore/broker-disk.ts'
-import type { WantedBackup } from '../restore/continued-point.ts'
 import type { StoreSizes } from '../storage/segments/store-api.ts'
 import { isHeldByCopy, type LeasedDisk, lacksPoints } from './copied-disk.ts'
 import {
@@ -19,11 +18,13 @@ import {
   isOutdated,
   type LeaseEntry,
 } from './core/lease-rules.ts'
-import { Lease } from './lease.ts'
+import { Lease, UnfitStoreError } from './lease.ts'
 import { type Restoration, restoreAsSuccessor, type TakeOverOptions } from './successor.ts'
 
-export interface SingleInstanceOptions extends RestoreEnv, WantedBackup, TakeOverOptions {
+export interface SingleInstanceOptions extends RestoreEnv, TakeOverOptions {
   readonly store: ObjectStore
+  /** Undefined unless it is configured. */
+  readonly clusterId?: string | undefined
   /** See `Instance`. It must be durable. */
   readonly diskId: string
   readonly place?: DiskPlace | undefined
@@ -145,8 +146,8 @@ export class SingleInstance implements ServingLease, AsyncDisposable {
     const restoration = await restoreAsSuccessor(
       {
         ...this.#options,
-        // An outdated disk has shown which history is this instance's, among any that a drill adds.
-        history: this.#phase === 'replaced' ? this.#lease?.lease.history : this.#options.history,
+        // An outdated disk has shown which history is this instance's, among concurrent ones.
+        ownHistory: this.#phase === 'replaced' ? this.#lease?.lease.history : undefined,
         broker,
         isNew: !this.#hasServed,
         leaseOf: history => this.#leaseOf(history),
@@ -221,6 +222,7 @@ export class SingleInstance implements ServingLease, AsyncDisposable {
     lease.pursue({ kind: 'serve', term, hasMoved: hasMoved(broker.disk) })
     for (; ; await this.#updated.wait(undefined, signal)) {
       signal.throwIfAborted()
+      if (lease.failure?.error instanceof UnfitStoreError) throw lease.failure.error
       const { observed } = lease
       if (observed !== undefined && isOutdated(observed, this.#self, term)) break
       if (observed !== undefined && isHeldByCopy(observed, this.#self, broker)) break
@@ -362,7 +364,14 @@ export class SingleInstance implements ServingLease, AsyncDisposable {
     await this.#lease?.scope[Symbol.asyncDispose]()
     const { clock, store, onFailure } = this.#options
     const onUpdate = (): void => this.#updated.notify()
-    const lease = new Lease({ clock, store, history, self: this.#self, onUpdate })
+    const lease = new Lease({
+      clock,
+      store,
+      history,
+      self: this.#self,
+      checksStore: true,
+      onUpdate,
+    })
     const scope = new TaskScope((_task, error) => onFailure(error))
     this.#lease = { lease, scope }
     scope.spawn('lease', signal => lease.run(signal))

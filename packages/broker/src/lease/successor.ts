@@ -12,12 +12,11 @@ import {
   progressLog,
   type WantedBackup,
 } from '../restore/continued-point.ts'
-import { restore } from '../restore/restore.ts'
 import type { RestorePoint } from '../restore/restore-point.ts'
 import { StagedRestore } from '../restore/staged-restore.ts'
 import type { StoreSizes } from '../storage/segments/store-api.ts'
 import { isHolderAlive } from './core/lease-rules.ts'
-import type { Lease } from './lease.ts'
+import { type Lease, UnfitStoreError } from './lease.ts'
 
 /** Whether and when an instance takes over (LEASE-3). */
 export interface TakeOverOptions {
@@ -49,33 +48,24 @@ const maxPasses = 4
 /** The writer of a point that is this many ms old is not busy, even if its clock is a bit wrong. */
 const longAgoMs = 600_000
 
-const privateCopyText =
-  'this one-off process runs on a copy of a cluster, which will not see its writes: give it the ' +
-  "cluster's join. Delete its history afterwards, or the cluster cannot restore itself"
-
 export async function restoreAsSuccessor(
-  options: SuccessorOptions,
+  given: SuccessorOptions,
   signal: AbortSignal,
 ): Promise<Restoration> {
-  const { store, broker, log, storeSizes, leaseOf } = options
-  let first = await continuedPoint(store, options, 1, signal)
+  const { store, broker, log, storeSizes, leaseOf } = given
+  // The lease checks this too, but the download would come first.
+  if ((await store.hasConditionalWrites?.(signal)) === false) throw new UnfitStoreError(store)
+  const first = await continuedPoint(store, given, 1, signal)
+  const options = { ...given, ownHistory: first.history }
   const lease = await leaseOf(first.history)
   // An attempt that has failed may have written a take-over, whose term this one must exceed.
   await release(options, lease, signal)
   // The lease of a dead holder runs out during the download.
   lease.pursue({ kind: 'probe' })
-  if (isNewOneOff(options) || !first.continuesHistory) {
-    await awaitFreeLease(options, lease, signal)
-    // The holder may have made points meanwhile.
-    if (!first.continuesHistory) first = await continuedPoint(store, options, 1, signal)
-  }
-  if (first.point !== undefined && !first.continuesHistory) {
-    // The restore begins a history of its own, so the old one's lease stays with its cluster.
-    lease.pursue({ kind: 'watch' })
-    const all = { brokers: [broker], storeSizes, onProgress: progressLog(options, first.point) }
-    logRestored(log, first, (await restore(first.point, options, all, signal)).history)
-    if (isNewOneOff(options)) log.warn(privateCopyText, { because: options.oneOff })
-    return first
+  // A one-off process asks for no hand-over.
+  while (isNewOneOff(options) && !lease.isFree) {
+    refuseOneOff(options, lease)
+    await nextUpdate(options, lease, signal)
   }
   await using staged = new StagedRestore(options, broker, storeSizes)
   try {
@@ -95,7 +85,7 @@ export async function restoreAsSuccessor(
       // If another has taken the lease meanwhile, its term is higher, and so its points win.
       await staged.finish(term, signal)
     }
-    logRestored(log, last, last.history)
+    logRestored(log, last)
     return last
   } catch (error) {
     // The predecessor can then come back at once.
@@ -106,24 +96,6 @@ export async function restoreAsSuccessor(
 
 function isNewOneOff({ oneOff, isNew }: SuccessorOptions): boolean {
   return oneOff !== undefined && isNew
-}
-
-/** A one-off process asks for no hand-over, and a cluster makes none. */
-async function awaitFreeLease(
-  options: SuccessorOptions,
-  lease: Lease,
-  signal: AbortSignal,
-): Promise<void> {
-  for (let hasLogged = false; !lease.isFree; await nextUpdate(options, lease, signal)) {
-    refuseOneOff(options, lease)
-    if (hasLogged || lease.observed === undefined || !isHolderAlive(lease.observed)) continue
-    hasLogged = true
-    options.log.warn(
-      'waiting for a cluster that is using the backup, and does not hand over: give this ' +
-        'instance its join or another backup URL, or stop the cluster',
-      { location: options.store.location },
-    )
-  }
 }
 
 /** An empty cluster, as for a preview, would acknowledge a script's jobs and lose them. */

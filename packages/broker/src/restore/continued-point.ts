@@ -4,15 +4,15 @@ import type { Logger, ObjectStore } from '@klamm/base/env'
 import { foreignPrefix } from '../backup/claim.ts'
 import { firstHistory } from '../backup/core/names.ts'
 import type { RestoreEnv } from './broker-disk.ts'
-import { onlyHistory, RestoreError } from './core/choice.ts'
-import { originalBrokers } from './core/restored-metadata.ts'
-import { listBackup, noBackup } from './listing.ts'
+import { currentHistory, RestoreError } from './core/choice.ts'
+import { listBackup } from './listing.ts'
 import { type OnProgress, RestorePoint } from './restore-point.ts'
 
-/** Each is undefined unless it is configured. */
 export interface WantedBackup {
-  readonly history?: string | undefined
+  /** Undefined unless it is configured. */
   readonly clusterId?: string | undefined
+  /** The history whose lease the instance already uses, if any. */
+  readonly ownHistory?: string | undefined
 }
 
 export interface Continued {
@@ -23,10 +23,6 @@ export interface Continued {
   readonly claimedId: string | undefined
   /** The highest Raft term of any manifest. */
   readonly term: number
-  /** False for a cluster of another size, which is not this one's previous run. */
-  readonly continuesHistory: boolean
-  /** Another history that has newer points. */
-  readonly newer?: string | undefined
 }
 
 const progressLogMs = 10_000
@@ -47,26 +43,23 @@ export async function continuedPoint(
     throw foreignPrefix(store, listing)
   }
   if (listing === undefined || listing.histories.every(each => each.manifests.length === 0)) {
-    if ((wanted.history ?? firstHistory) !== firstHistory) throw noBackup(store)
-    return { history: firstHistory, point: undefined, claimedId, term: 0, continuesHistory: true }
+    return { history: firstHistory, point: undefined, claimedId, term: 0 }
   }
   const { histories } = listing
-  const named = { history: wanted.history ?? onlyHistory(store.location, histories) }
-  const point = await RestorePoint.of(store, listing, named, signal)
-  const history = point.history.id
-  const size = originalBrokers(point.image).length
-  const continuesHistory = size === (brokerCount ?? size)
-  if (!continuesHistory && wanted.history !== undefined) {
-    // Every start would restore the same point, and write to yet another history.
-    const problem = `the history "${history}" has ${size} brokers, not ${brokerCount}`
-    throw new RestoreError('layout', `${problem}: change their number with "klamm restore"`)
+  const history = currentHistory(store.location, histories, wanted.ownHistory)
+  const point = await RestorePoint.of(store, listing, { history }, signal)
+  const size = point.brokerCount
+  if (size !== (brokerCount ?? size)) {
+    // That cluster may only be stopped, and would never see the writes of this one (LEASE-8).
+    throw new RestoreError(
+      'layout',
+      `${store.location} is the backup of a cluster of ${size}, which would not see the writes of ` +
+        `this cluster of ${brokerCount}. To use that cluster, set its join and peers.secret, or ` +
+        'its number of brokers. To replace it, start on a directory from "klamm restore --zones N"',
+    )
   }
-  const newer = histories.find(
-    ({ id, manifests }) =>
-      id !== history && manifests.some(({ timeMs }) => timeMs > point.name.timeMs),
-  )?.id
   const term = Math.max(...histories.map(({ manifests }) => manifests.at(-1)?.term ?? 0))
-  return { history, point, claimedId, term, continuesHistory, newer }
+  return { history: point.history.id, point, claimedId, term }
 }
 
 /** Logs the start of a restore, and then its progress. */
@@ -84,19 +77,11 @@ export function progressLog(
   }
 }
 
-/** `history` is the one to which the restored cluster writes. */
-export function logRestored(log: Logger, found: Continued, history: string): void {
-  const { point, newer, continuesHistory } = found
+export function logRestored(log: Logger, { point, history }: Continued): void {
   if (point === undefined) {
     log.warn('the backup has nothing to restore: starting an empty cluster')
     return
   }
   const { location } = point.history.store
   log.info('restored the backup', { location, point: point.timeText, history })
-  if (newer !== undefined) {
-    log.warn('another history than backup.history has newer points', { history: newer })
-  }
-  if (!continuesHistory) {
-    log.warn('the number of brokers has changed: the next start needs backup.history', { history })
-  }
 }

@@ -12,6 +12,7 @@ import { type MetadataImage, supportedFeatures } from '../metadata/index.ts'
 import { logIdOf } from '../partition/replica-id.ts'
 import { decodeImage } from '../quorum/metadata-codec.ts'
 import { choosePoint, type ListedHistory, RestoreError, type WantedPoint } from './core/choice.ts'
+import { originalBrokers } from './core/restored-metadata.ts'
 import { download, type LogPart, type WantedLog } from './download.ts'
 import { type Listing, listBackup, noBackup } from './listing.ts'
 
@@ -103,6 +104,10 @@ export class RestorePoint {
   /** The logs without their tiered records, as a broker that continues the history has them. */
   get untieredLogs(): readonly WantedLog[] {
     return this.#logs.map(log => after(log, log.tierEnd))
+  }
+
+  get brokerCount(): number {
+    return originalBrokers(this.image).length
   }
 
   /** The time of the cut, in ISO 8601. */

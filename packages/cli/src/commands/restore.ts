@@ -111,12 +111,13 @@ async function restore(
     ...(options.clone && { pausedQueues: stores.map(({ name }) => name).sort() }),
     ...(incomplete.length > 0 && { incomplete }),
   })
-  const needsStore = continuesHistory ? ['Give the brokers the same backup URL.'] : []
+  const storeNotice = continuesHistory
+    ? 'Give the brokers the same backup URL.'
+    : 'With the same backup URL it replaces the old cluster, so stop that first. For a drill, use --clone.'
   printStatus(
     [
       ...nextSteps(path, brokers),
-      ...needsStore,
-      ...(options.clone ? cloneNotice(others.map(({ name }) => name)) : []),
+      ...(options.clone ? cloneNotice(others.map(({ name }) => name)) : [storeNotice]),
       ...expiryWarning(point, nowMs()),
     ].join('\n'),
   )

@@ -31,7 +31,6 @@ interface UpOptions extends Readonly<Tuning> {
   readonly memory?: string
   readonly backup?: string
   readonly restoreIfEmpty?: true
-  readonly backupHistory?: string
   readonly config?: Readonly<Record<string, string>>
   readonly users?: string
   readonly allowUnauthenticated?: true
@@ -90,7 +89,7 @@ export function upCommand(): Command {
     )
     .option('--backup <url>', 'back up continuously to s3://bucket/prefix or file:///path')
     .option('--restore-if-empty', 'restore that backup first, if the data directory is empty')
-    .option('--backup-history <id>', 'the history to restore, if that backup has several')
+    .addOption(new Option('--backup-history <id>', 'has no effect').hideHelp())
     .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', parseNameValue)
     .addOption(
       new Option(
@@ -136,12 +135,9 @@ async function up(options: UpOptions): Promise<void> {
   const users = options.users === undefined ? [] : readUsers(options.users)
   const config = { ...superUserConfig(users, options.config), ...options.config }
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
-  const { durability, data, backup: url, restoreIfEmpty, backupHistory: history } = options
+  const { durability, data, backup: url, restoreIfEmpty } = options
   if (restoreIfEmpty && url === undefined) {
     throw new InvalidArgumentError('--restore-if-empty needs --backup')
-  }
-  if (history !== undefined && !restoreIfEmpty) {
-    throw new InvalidArgumentError('--backup-history needs --restore-if-empty')
   }
   const cluster = await startCluster({
     mode: options.mode,
@@ -153,7 +149,7 @@ async function up(options: UpOptions): Promise<void> {
     logLevel: options.logLevel,
     logger: outputLogger(),
     memory: options.memory,
-    backup: url === undefined ? undefined : { url, restoreIfEmpty, history },
+    backup: url === undefined ? undefined : { url, restoreIfEmpty },
     ...tuningOf(options),
     schemaRegistry: options.schemaRegistryPort !== undefined && {
       port: options.schemaRegistryPort,

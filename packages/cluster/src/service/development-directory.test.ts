@@ -2,7 +2,11 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
-import { developmentDoubt, findDevelopmentDirectory } from './development-directory.ts'
+import {
+  developmentDoubt,
+  findDevelopmentDirectory,
+  productionSign,
+} from './development-directory.ts'
 
 function findFromWeb(files: Record<string, string>) {
   const root = temporaryDirectory()
@@ -32,6 +36,17 @@ test('the jobs of an inner directory move to the root, or are reported', () => {
   expect(existsSync(join(findFromWeb(inner).root, '.klamm-dev/meta'))).toBe(true)
   const { root, warnings } = findFromWeb({ ...inner, '.klamm-dev/meta': '' })
   expect(warnings.join()).toContain(`KLAMM_BROKER_DATA_DIRECTORY=${root}/web/.klamm-dev`)
+})
+
+test.each([
+  [{}, undefined],
+  [{ pm_id: '0' }, 'pm_id is set'],
+  [{ pm_id: '0', NODE_ENV: 'development' }, undefined],
+  [{ SUPERVISOR_PROCESS_NAME: 'api' }, 'SUPERVISOR_PROCESS_NAME is set'],
+  [{ SYSTEMD_EXEC_PID: `${process.pid}` }, 'systemd has started this process'],
+  [{ SYSTEMD_EXEC_PID: `${2 ** 30}`, PM2_HOME: '.pm2' }, undefined],
+])('the variables of case %# show whether a process is deployed', (env, sign) => {
+  expect(productionSign(env)).toBe(sign)
 })
 
 test('only NODE_ENV makes the development directory certain', () => {

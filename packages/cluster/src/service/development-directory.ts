@@ -13,22 +13,34 @@ export const developmentName = '.klamm-dev'
 const pnpmFile = 'pnpm-workspace.yaml'
 const workspaceFiles = ['lerna.json', 'nx.json', 'rush.json']
 
-/** Hosting platforms set these, and not all of them set NODE_ENV. */
+/** Hosting platforms and process managers set these, and not all of them set NODE_ENV. */
 const platformVariables = [
   'AWS_LAMBDA_FUNCTION_NAME',
+  'CF_INSTANCE_GUID',
+  'CLOUD_RUN_JOB',
+  'CONTAINER_APP_NAME',
   'DYNO',
   'ECS_CONTAINER_METADATA_URI_V4',
   'FLY_APP_NAME',
   'K_SERVICE',
+  'KAMAL_VERSION',
   'KUBERNETES_SERVICE_HOST',
+  'NOMAD_ALLOC_ID',
+  'pm_id',
   'RAILWAY_REPLICA_ID',
   'RENDER',
+  'SUPERVISOR_PROCESS_NAME',
+  'VERCEL_REGION',
+  'WEBSITE_INSTANCE_ID',
 ]
 
 /** Why this process counts as deployed. Undefined in development. */
 export function productionSign(env: Variables): string | undefined {
   const { NODE_ENV: mode } = env
   if (mode) return /^(development|dev|local|test)$/.test(mode) ? undefined : `NODE_ENV is ${mode}`
+  // Terminals and CI jobs inherit systemd's variables, so only the process that it started counts.
+  if ([process.pid, process.ppid].includes(Number(env.SYSTEMD_EXEC_PID || Number.NaN)))
+    return 'systemd has started this process'
   const name = platformVariables.find(each => env[each])
   return name && `${name} is set`
 }

@@ -7,7 +7,6 @@ import { type ApplicationLogger, checkRuntime, createLogger, type LogLevel } fro
 import type { OptionalTuning } from '@klamm/broker/config'
 import { levelOf, logWriter } from '@klamm/node/config/application-logger'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
-import { warnOfJoin } from '@klamm/node/config/platform-marks'
 import type { SchemaRegistryOptions } from '@klamm/node/config/registry-option'
 import {
   misnamedVariables,
@@ -18,7 +17,7 @@ import { type BrokerSettings, brokerSettings } from '@klamm/node/settings/broker
 import { disklessSettings } from '@klamm/node/settings/diskless-settings'
 import { writeDefaultLog, writeDevelopmentLog } from './default-log.ts'
 import { developmentDoubt, developmentName } from './development-directory.ts'
-import { directoryWarning } from './directory-warnings.ts'
+import { checkLasting, workspaceWarning } from './directory-checks.ts'
 import type { BrokerMode } from './host-launch.ts'
 import { LifecycleRunner } from './lifecycle-runner.ts'
 import type { MemberOptions } from './member.ts'
@@ -43,6 +42,11 @@ export type BrokerOptions = Optional<{
    * such as `'orders:9192'`, or a list. The ids are assigned, and kept in the data directory.
    */
   join: string | readonly string[]
+  /**
+   * Replaces `join` in a preview deployment, and has no effect elsewhere. A preview with only
+   * `join` is refused, because it would run production's jobs.
+   */
+  previewJoin: string | readonly string[]
   /**
    * With `join`: how many instances form a new cluster, usually 3. If omitted, the instance only
    * joins an existing cluster.
@@ -217,7 +221,6 @@ export async function startMember(
     if (problem) throw new ConfigError(`${problem} for an instance without a disk`)
     if (diskless.peers.secrets !== undefined) checkRuntime('secret')
     const log = createLogger({ ...logging, level: diskless.logLevel })
-    warnOfJoin(environment.marks, false, log)
     const { DisklessMember } = await import('./diskless-member.ts')
     const runner = new LifecycleRunner(log, {})
     const { application } = runner
@@ -225,6 +228,7 @@ export async function startMember(
     return await ServiceBroker.start(starting, runner, policy)
   }
   const checked = brokerSettings(sources)
+  if (!development) checkLasting(checked.dataDirectory, process.cwd())
   checkRuntime('broker')
   if (checked.peers.secrets !== undefined) checkRuntime('secret')
   // Make the path absolute now, because the application may change its working directory before the
@@ -233,7 +237,13 @@ export async function startMember(
   const fields = settings.brokerId === undefined ? {} : { broker: settings.brokerId }
   const log = createLogger({ ...logging, level: settings.logLevel, fields })
   logDirectory(checked.dataDirectory, log, !!development && !!developmentDoubt(env))
-  if (settings.join?.length) warnOfJoin(environment.marks, true, log)
+  if (settings.join?.length && environment.marks?.oneOff !== undefined) {
+    log.warn(
+      'this one-off process joins as a broker, and copies the data: omit dataDirectory to only ' +
+        'use the cluster',
+      { because: environment.marks.oneOff },
+    )
+  }
   if (mode === 'inline' && settings.backup?.restoreIfEmpty) {
     log.warn(
       "in mode 'inline', an uncaught error or process.exit loses the writes since the last " +
@@ -274,7 +284,7 @@ async function problemOf(hook: () => unknown): Promise<string | undefined> {
 /** `isNamed`: a warning has named the directory already. */
 function logDirectory(given: string, log: Logger, isNamed: boolean): void {
   if (!isNamed) log.info('using the data directory', { path: resolve(given) })
-  const warning = directoryWarning(given, process.cwd())
+  const warning = workspaceWarning(given, process.cwd())
   if (warning !== undefined) log.warn(warning)
   if (process.env.NEXT_PHASE === 'phase-production-build') {
     log.warn(

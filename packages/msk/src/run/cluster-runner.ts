@@ -21,6 +21,8 @@ export type Provisioned = Pick<
 export interface RunnerContext {
   readonly store: StateStore
   readonly specOf: (state: State, cluster: ClusterRecord) => ProvisionSpec
+  /** Creates the folder for the tiered records of the cluster that has this id. */
+  readonly prepareObjects: (id: string) => Promise<unknown>
   /** Deletes the tiered records of the cluster that has this id. */
   readonly deleteObjects: (id: string) => Promise<void>
   readonly clock: Clock
@@ -227,6 +229,7 @@ export class ClusterRunner {
     const json = JSON.stringify(spec)
     if (json === this.#applied) return false
     this.#applied = undefined
+    if (spec.backup !== undefined) await this.#context.prepareObjects(this.#record.id)
     await this.provisioned.apply(spec)
     this.#applied = json
     return true

@@ -51,9 +51,7 @@ export interface BackupOptions {
    * variables show, otherwise `service`.
    */
   readonly runsAs?: 'service' | 'preview' | 'one-off' | undefined
-  /**
-   * The history that `restoreIfEmpty` continues, such as `original`. Needed if there are several.
-   */
+  /** @internal Has no effect. */
   readonly history?: string | undefined
   /** The URL of another S3 service. Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or AWS. */
   readonly endpoint?: string | undefined
@@ -137,16 +135,6 @@ const fields = z.strictObject(
           "process does not take over from a running instance. Default: what the platform's " +
           'environment variables show, otherwise `service`.',
       ),
-    history: z
-      .string()
-      .regex(
-        /^(original|\d{8}T\d{9}Z-[0-9a-f]{4})$/,
-        'must be a history that "klamm backup ls" lists',
-      )
-      .optional()
-      .describe(
-        'The history that `restoreIfEmpty` continues, such as `original`. Needed if there are several.',
-      ),
     endpoint: textFor(parseEndpoint)
       .optional()
       .describe(
@@ -188,9 +176,12 @@ const fields = z.strictObject(
   },
 )
 
-/** Expands the short form. */
+/** Expands the short form, and drops `history`, which is accepted and has no effect. */
 export function withBackupUrl(value: unknown): unknown {
-  return typeof value === 'string' ? { url: value } : value
+  if (typeof value === 'string') return { url: value }
+  if (!Object.hasOwn(Object(value), 'history')) return value
+  const { history: _, ...rest } = value as BackupOptions
+  return rest
 }
 
 /** The option in a file, which cannot hold `credentials`. */

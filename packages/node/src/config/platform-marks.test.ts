@@ -1,6 +1,5 @@
-import { silentLogger } from '@klamm/base/env'
-import { expect, test, vi } from 'vitest'
-import { platformMarks, warnOfJoin } from './platform-marks.ts'
+import { expect, test } from 'vitest'
+import { platformMarks } from './platform-marks.ts'
 
 test.each([
   [{ IS_PULL_REQUEST: 'true', RENDER: 'true', CI: 'true' }, { preview: 'IS_PULL_REQUEST=true' }],
@@ -23,15 +22,4 @@ test.each([
   ],
 ])('the variables %j give the marks %j', (env, marks) => {
   expect(platformMarks(env)).toEqual(marks)
-})
-
-test.each([
-  [{ preview: 'a' }, false, 1],
-  [{ oneOff: 'a' }, true, 1],
-  [{ oneOff: 'a' }, false, 0],
-  [undefined, true, 0],
-])('joining with the marks %j, and a disk: %s, gives %i warnings', (marks, hasDisk, count) => {
-  const warn = vi.fn()
-  warnOfJoin(marks, hasDisk, { ...silentLogger, warn })
-  expect(warn).toHaveBeenCalledTimes(count)
 })

@@ -1,6 +1,5 @@
 // Recognizes previews and one-off processes, which platforms start with production's settings.
 
-import type { Logger } from '@klamm/base/env'
 import type { BackupOptions } from './backup-option.ts'
 
 type Variables = Readonly<Record<string, string | undefined>>
@@ -48,21 +47,4 @@ export function marksFor({ runsAs }: BackupOptions, marks: PlatformMarks = {}): 
   if (runsAs === undefined) return marks
   const mark = `backup.runsAs=${runsAs}`
   return { service: {}, preview: { preview: mark }, 'one-off': { oneOff: mark } }[runsAs]
-}
-
-/** Only a warning, because nothing shows whether the cluster behind `join` is a preview's own. */
-export function warnOfJoin(marks: PlatformMarks | undefined, hasDisk: boolean, log: Logger): void {
-  if (marks?.preview !== undefined) {
-    log.warn(
-      "this preview joins a cluster. With production's join and peers.secret, its workers run " +
-        "production's jobs: give previews their own, or omit join",
-      { because: marks.preview },
-    )
-  } else if (marks?.oneOff !== undefined && hasDisk) {
-    log.warn(
-      'this one-off process joins as a broker, and copies the data: omit dataDirectory to only ' +
-        'use the cluster',
-      { because: marks.oneOff },
-    )
-  }
 }

@@ -178,7 +178,9 @@ export class HostBroker {
    */
   async ready(): Promise<void> {
     if (this.#error !== undefined) throw this.#error
-    await Promise.race([this.#whenServing(), this.failure.then(error => Promise.reject(error))])
+    // The stop that follows a failure must not hide it.
+    const serving = this.#whenServing().catch(error => Promise.reject(this.#error ?? error))
+    await Promise.race([serving, this.failure.then(error => Promise.reject(error))])
   }
 
   state(): NodeState {

@@ -3,13 +3,7 @@
 // (docs/internals/design/backup.md#the-lease).
 
 import { present } from '@klamm/base'
-import {
-  ConfigError,
-  type Logger,
-  type ObjectStore,
-  ObjectStoreError,
-  TaskScope,
-} from '@klamm/base/env'
+import { ConfigError, type Logger, ObjectStoreError, TaskScope } from '@klamm/base/env'
 import { nodeClock, systemRandom } from '@klamm/base/node'
 import type { Broker } from '@klamm/broker'
 import { RestoreWatch, SingleInstance } from '@klamm/broker/lease'
@@ -76,7 +70,6 @@ export function restoreWatch(
     clock: nodeClock,
     store: openObjectStore(backup),
     leaseMs: backup.leaseMs ?? defaultLeaseMs,
-    wanted: backup.history,
     isCluster: Boolean(join?.length),
     image: () => (broker()?.isServing ? broker()?.quorum.image : undefined),
   })
@@ -86,7 +79,6 @@ export class LeasedHost {
   readonly instance: SingleInstance
   readonly #settings: BrokerSettings
   readonly #log: Logger
-  readonly #store: ObjectStore
   readonly #scope: TaskScope
 
   constructor(
@@ -97,14 +89,12 @@ export class LeasedHost {
   ) {
     this.#settings = settings
     this.#log = log
-    this.#store = openObjectStore(backup)
     this.#scope = new TaskScope((_task, error) => onFailure(asConfigError(error)))
     this.instance = new SingleInstance({
       clock: nodeClock,
       random: systemRandom(),
       log,
-      store: this.#store,
-      history: backup.history,
+      store: openObjectStore(backup),
       clusterId: settings.clusterId,
       diskId: diskIdOf(settings.dataDirectory),
       place: placeOf(settings.dataDirectory),
@@ -131,7 +121,6 @@ export class LeasedHost {
 
   /** Call it when the first broker has been started. */
   run(runs: BrokerRuns): void {
-    this.#scope.spawn('check of the store', signal => this.#checkStore(signal))
     this.#scope.spawn('single instance', async signal => {
       const stopped = Promise.withResolvers<undefined>()
       signal.addEventListener('abort', () => stopped.resolve(undefined))
@@ -157,22 +146,6 @@ export class LeasedHost {
     await Promise.all([ended, this.instance[Symbol.asyncDispose]()])
     if (problem !== undefined) this.#log.error('the backup lacks the last writes', { problem })
     return problem
-  }
-
-  async #checkStore(signal: AbortSignal): Promise<void> {
-    for (; ; await nodeClock.sleep(retryMs, signal)) {
-      try {
-        if ((await this.#store.hasConditionalWrites?.(signal)) !== false) return
-        break
-      } catch (error) {
-        if (!(error instanceof ObjectStoreError)) throw error
-      }
-    }
-    this.#log.warn(
-      'the store does not support conditional writes (If-None-Match), so two instances can hold ' +
-        'its lease at once and lose writes: stop the old instance before the new one starts',
-      { location: this.#store.location },
-    )
   }
 
   async #discard(keepsCopy: boolean): Promise<void> {

@@ -33,10 +33,10 @@ export async function restoringCluster(
     )
   }
   if (isRestorable(path)) forgetIfEmpty(path)
-  const { history, leaseMs = defaultLeaseMs } = backup
+  const { leaseMs = defaultLeaseMs } = backup
   const store = openObjectStore(backup)
   const env = { clock: nodeClock, random: systemRandom(), log, store, leaseMs, onFailure }
-  const restore = new ClusterRestore({ ...env, history, zone, mayBootstrap })
+  const restore = new ClusterRestore({ ...env, zone, mayBootstrap })
   return { lease: new ClusterLease(env), restore }
 }
 
@@ -45,7 +45,7 @@ export async function checkPreviewsCluster(backup: BackupOptions, id: string): P
   const claim = await readClaim(openObjectStore(backup), new AbortController().signal)
   if (claim?.clusterId !== id) return
   throw new ConfigError(
-    'join leads this preview to the cluster that owns the backup: give it its own join and ' +
-      "peers.secret, or set backup.runsAs to 'service'",
+    'previewJoin leads this preview to the cluster that owns the backup: give it a cluster of ' +
+      "its own, or set backup.runsAs to 'service'",
   )
 }

@@ -1,9 +1,11 @@
-// Refuses to start on the backup of another cluster, before a new data directory gets an identity.
+// Refuses to start on the backup of another cluster, or without the backup's folder, before a new
+// data directory gets an identity.
 
 import { ConfigError, type Logger, ObjectStoreError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { foreignPrefix, readClaim } from '@klamm/broker/backup-claim'
 import type { BackupOptions } from '../config/backup-option.ts'
+import { MissingFolderError } from './keys.ts'
 import { openObjectStore } from './open-object-store.ts'
 
 /**
@@ -31,7 +33,8 @@ export async function checkPrefix(
     if (claim !== undefined && claim.clusterId !== clusterId) throw foreignPrefix(store, claim)
   } catch (error) {
     if (!(error instanceof ObjectStoreError || late.signal.aborted)) throw error
-    if (error instanceof ObjectStoreError && error.code === 'foreign') {
+    const isMissing = error instanceof MissingFolderError && clusterId === undefined
+    if (error instanceof ObjectStoreError && (error.code === 'foreign' || isMissing)) {
       throw new ConfigError(`backup: ${error.message}`, { cause: error })
     }
     if (late.signal.aborted)

@@ -8,6 +8,13 @@ export function checkKey(key: string): string {
   throw new ObjectStoreError('corrupt', `${JSON.stringify(key.slice(0, 100))} is not a valid key`)
 }
 
+export class MissingFolderError extends ObjectStoreError {
+  constructor({ location }: ObjectStore) {
+    const remedy = 'mount its file system, or create the folder if this is a new backup'
+    super('unavailable', `the backup's folder ${location} does not exist: ${remedy}`)
+  }
+}
+
 export function missingObject({ location }: ObjectStore, key: string): ObjectStoreError {
   return new ObjectStoreError('missing', `the object ${key} in ${location} is missing`)
 }

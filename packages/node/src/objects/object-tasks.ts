@@ -12,7 +12,7 @@ const unfinished = '~'
 const abandonedMs = 3_600_000
 const pageSize = 1_000
 
-export const objectTasks = { digests, put, get, list, remove, isUnlinked }
+export const objectTasks = { digests, put, get, list, remove, open, hasHardLinks, isUnlinked }
 
 export type ObjectTasks = typeof objectTasks
 
@@ -35,41 +35,77 @@ function digests(bytes: Uint8Array): { sha256: string; md5: string | undefined }
   }
 }
 
+/** The folders below `root` that lead to `key`, outermost first. */
+function foldersTo(root: string, key: string): string[] {
+  const segments = key.split('/').slice(0, -1)
+  return segments.map((_, i) => join(root, ...segments.slice(0, i + 1)))
+}
+
+function draftIn(folder: string): string {
+  return join(folder, unfinished + randomBytes(16).toString('hex'))
+}
+
+/** Fails with ENOENT if `root` is missing. */
 function put(root: string, key: string, bytes: Uint8Array, keepsExisting: boolean): void {
   const path = join(root, key)
-  const draft = join(dirname(path), unfinished + randomBytes(16).toString('hex'))
-  let top = root
+  const draft = draftIn(dirname(path))
+  const folders = foldersTo(root, key)
   try {
     // A concurrent `remove` deletes the folder while it is empty.
     for (let attempt = 1; ; attempt++) {
       try {
-        const created = fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-        if (created !== undefined && created.length <= top.length) top = dirname(created)
+        for (const folder of folders) createUnlessPresent(folder)
         fs.writeFileSync(draft, bytes, { flush: true, mode: 0o600 })
         break
       } catch (error) {
         if (codeOf(error) !== 'ENOENT' || attempt === 3) throw error
       }
     }
-    if (keepsExisting) linkUnlessPresent(draft, path)
-    else renameFile(draft, path)
+    if (!keepsExisting) renameFile(draft, path)
+    // Without hard links, the last of two racing writers wins.
+    else if (!linkUnlessPresent(draft, path) && !fs.existsSync(path)) renameFile(draft, path)
   } finally {
     quietly(() => fs.unlinkSync(draft))
   }
-  for (let folder = path; folder.length > top.length; ) {
-    folder = dirname(folder)
-    flushFolder(folder)
+  for (const folder of [root, ...folders].reverse()) flushFolder(folder)
+}
+
+function createUnlessPresent(folder: string): void {
+  try {
+    fs.mkdirSync(folder, { mode: 0o700 })
+  } catch (error) {
+    if (codeOf(error) !== 'EEXIST') throw error
   }
 }
 
-function linkUnlessPresent(draft: string, path: string): void {
+/** False on a file system without hard links, such as some network file systems. */
+function linkUnlessPresent(draft: string, path: string): boolean {
   try {
     fs.linkSync(draft, path)
   } catch (error) {
-    if (codeOf(error) === 'EEXIST') return
-    // Some network file systems have no hard links. There, the last of two racing writers wins.
-    if (!['EPERM', 'ENOTSUP', 'ENOSYS'].includes(codeOf(error))) throw error
-    if (!fs.existsSync(path)) renameFile(draft, path)
+    if (['EPERM', 'ENOTSUP', 'ENOSYS'].includes(codeOf(error))) return false
+    if (codeOf(error) !== 'EEXIST') throw error
+  }
+  return true
+}
+
+function hasHardLinks(root: string): boolean {
+  const [draft, link] = [draftIn(root), draftIn(root)]
+  try {
+    fs.writeFileSync(draft, '', { mode: 0o600 })
+    return linkUnlessPresent(draft, link)
+  } finally {
+    for (const path of [draft, link]) quietly(() => fs.unlinkSync(path))
+  }
+}
+
+/** Opens and closes the folders that lead to `key`. Fails with ENOENT only if `root` is missing. */
+function open(root: string, key: string): void {
+  fs.opendirSync(root).closeSync()
+  try {
+    for (const folder of foldersTo(root, key)) fs.opendirSync(folder).closeSync()
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT') throw error
   }
 }
 

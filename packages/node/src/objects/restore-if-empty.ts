@@ -30,8 +30,16 @@ export async function usableBackup(
 ): Promise<BackupOptions | undefined> {
   if (preview === undefined) return backup
   const store = openObjectStore(backup)
-  const claim = await readClaim(store, signal).catch(error => Promise.reject(asConfigError(error)))
-  if (claim === undefined) return { ...backup, url: backup.url.replace(/\/*(\?|$)/, '/preview$1') }
+  try {
+    if ((await readClaim(store, signal)) === undefined) {
+      // A store does not create its own folder.
+      if (store.mayBeUnmounted)
+        await store.put('preview/klamm-write-check', new Uint8Array(), signal)
+      return { ...backup, url: backup.url.replace(/\/*(\?|$)/, '/preview$1') }
+    }
+  } catch (error) {
+    throw asConfigError(error)
+  }
   log.warn(
     "this preview runs without a backup, because backup.url may be production's: give it a new " +
       "URL, or set backup.runsAs to 'service' if the backup is its own",
@@ -52,17 +60,18 @@ export async function restoreIfEmpty(
   signal: AbortSignal = new AbortController().signal,
 ): Promise<string | undefined> {
   if (marks.oneOff !== undefined) {
-    const message = 'this one-off process continues the backup without a lease'
-    log.warn(`${message}: if the service is running, one of them loses its writes`, {
-      because: marks.oneOff,
-    })
+    throw new ConfigError(
+      `backup.restoreIfEmpty: without a lease, this one-off process (${marks.oneOff}) cannot tell ` +
+        'whether the service is running, and one of them would lose its writes. Call the service ' +
+        "instead, or stop it and set backup.runsAs to 'service'",
+    )
   }
   try {
     const store = openObjectStore(backup)
-    const found = await continuedPoint(store, { ...backup, clusterId }, brokers.length, signal)
-    const { point, continuesHistory } = found
+    const found = await continuedPoint(store, { clusterId }, brokers.length, signal)
+    const { point } = found
     if (point === undefined) {
-      logRestored(log, found, found.history)
+      logRestored(log, found)
       return found.claimedId
     }
     if (point.name.isLeased === true) {
@@ -72,8 +81,8 @@ export async function restoreIfEmpty(
       )
     }
     const onProgress = progressLog({ clock: nodeClock, log }, point)
-    const options = { path, brokers, continuesHistory, onProgress }
-    logRestored(log, found, await restoreDirectory(point, options, signal))
+    await restoreDirectory(point, { path, brokers, continuesHistory: true, onProgress }, signal)
+    logRestored(log, found)
     return undefined
   } catch (error) {
     throw asConfigError(error)

@@ -7,6 +7,7 @@ import { expect, test } from 'vitest'
 import { misnamedVariables, readEnvironment, type Variables } from './broker-environment.ts'
 import { readBrokerFile } from './broker-file.ts'
 import { brokerSettings } from './broker-settings.ts'
+import { disklessSettings } from './diskless-settings.ts'
 
 const directory = temporaryDirectory()
 
@@ -195,4 +196,39 @@ test('variables with another purpose, and those whose setting is given, get no w
   const names = 'BROKERS PEERS_SECRET PORT SERVICE_HOST HOME JOIN BROKER_JOIN EXPECT'.split(' ')
   const variables = Object.fromEntries(names.map(name => [`KLAMM_${name}`, 'x']))
   expect(misnamedVariables(variables, { expect: 3 })).toEqual([])
+})
+
+test.each([
+  ['\uFEFFKLAMM_BROKER_BACKUP', 'KLAMM_BROKER_BACKUP is not set'],
+  ['\uFEFF# the backup\nKLAMM_BROKER_BACKUP', 'KLAMM_BROKER_BACKUP is not set'],
+  ['\uFEFFexport NODE_ENV', 'NODE_ENV is not set'],
+  ['\uFFFD\uFFFDK', 'in UTF-16'],
+])('the name %j from an environment file with a byte order mark is refused', (name, problem) => {
+  expect(() => settingsOf({ [name]: 'a' })).toThrow(new RegExp(`${problem}.*byte order mark`))
+})
+
+test('a byte order mark is ignored if it hides nothing of Klamm', () => {
+  const variables = { '\uFEFFPORT': '80', '\uFEFFKLAMM_BROKER_DATA_DIRECTORY': '/other' }
+  expect(settingsOf(variables).dataDirectory).toBe('/data')
+})
+
+test.each([
+  ['a broker', brokerSettings, { KLAMM_BROKER_DATA_DIRECTORY: '/data' }],
+  ['an instance without a disk', disklessSettings, {}],
+])('as a preview, %s joins only previewJoin', (_, settle, more) => {
+  const production = {
+    ...more,
+    KLAMM_BROKER_JOIN: 'orders:9192',
+    KLAMM_BROKER_PEERS_SECRET: secret,
+  }
+  const hostOf = (variables: Variables) =>
+    settle({ environment: readEnvironment({ ...production, ...variables }), options: {} })
+      ?.join?.[0]?.host
+  const [preview, own] = [{ VERCEL_ENV: 'preview' }, { KLAMM_BROKER_PREVIEW_JOIN: 'staging:9192' }]
+  expect(() => hostOf(preview)).toThrow(/VERCEL_ENV=preview.*KLAMM_BROKER_PREVIEW_JOIN/)
+  expect([hostOf(own), hostOf({ ...own, ...preview })]).toEqual(['orders', 'staging'])
+})
+
+test('a preview with the voters of a cluster is refused', () => {
+  expect(() => settingsOf({ HEROKU_PR_NUMBER: '7' })).toThrow("production's voters")
 })

@@ -53,6 +53,7 @@ export function readEnvironment(
   variables: Variables,
   warn: (warning: string) => void = () => {},
 ): BrokerEnvironment {
+  checkEncoding(variables)
   const checked = (name: string, text: string): string => {
     const warning = variableWarning(excerpt(name), text)
     if (warning !== undefined) warn(warning)
@@ -87,6 +88,23 @@ export function readEnvironment(
   return { values, hostname, ...((marks.preview ?? marks.oneOff) && { marks }) }
 }
 
+/**
+ * `node --env-file` takes a byte order mark for a part of the first name. Node 20 also includes any
+ * comments before it. Of a file in UTF-16, only the mark and one letter remain.
+ */
+function checkEncoding(variables: Variables): void {
+  const remedy = 'save the file as UTF-8 without a byte order mark (BOM)'
+  for (const name of Object.keys(variables)) {
+    if (/^\uFFFD{2}.?$/.test(name))
+      throw new ConfigError(`an environment file in UTF-16 has set no variable: ${remedy}`)
+    const meant = /^\uFEFF(?:.*\s)?(KLAMM_\w+|AWS_\w+|NODE_ENV)$/s.exec(name)?.[1]
+    if (meant === undefined || variables[meant] !== undefined) continue
+    throw new ConfigError(
+      `${excerpt(meant)} is not set, because its environment file begins with a byte order mark: ${remedy}`,
+    )
+  }
+}
+
 /** The `klamm` command reads these. */
 const commandVariable =
   /^KLAMM_(?:PEERS_SECRET(?:_FILE)?|METRICS_TOKEN|SCHEMA_REGISTRY|USERS_FILE)$/
@@ -112,8 +130,9 @@ export function misnamedVariables(variables: Variables, options: object = {}): s
 
 function isBrokerVariable(name: string, text: string): boolean {
   const isLink = serviceLink.test(name) || (name.endsWith('_PORT') && /^[a-z]+:\/\//.test(text))
-  // This one is accepted, and has no effect.
-  return name.startsWith(prefix) && !isLink && name !== `${prefix}DEFAULTS`
+  // These are accepted, and have no effect.
+  const isIgnored = [`${prefix}DEFAULTS`, `${prefix}BACKUP_HISTORY`].includes(name)
+  return name.startsWith(prefix) && !isLink && !isIgnored
 }
 
 function settingsIn(schema: JsonSchema, path: readonly string[]): [string, Setting][] {
@@ -162,7 +181,7 @@ function contentOf(path: string, { schema }: Setting): string {
 
 function parsed(text: string, { path: [first, config], schema }: Setting): unknown {
   if (first === 'config') checkedConfig({ [`${config}`]: text })
-  if (first === 'join') return text
+  if (first === 'join' || first === 'previewJoin') return text
   if (schema.type === 'array') return valuesOf(parseYamlDocument(text), schema)
   return typedText(text, schema)
 }

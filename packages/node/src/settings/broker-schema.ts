@@ -156,6 +156,14 @@ export const brokerSchema = z.strictObject({
         'string such as `a:9192,b:9192,c:9192`. Ids are then assigned, so omit `id`, `cluster` ' +
         'and `voters`.',
     ),
+  previewJoin: z
+    .array(address)
+    .min(1)
+    .optional()
+    .describe(
+      'Replaces `join` in a preview deployment, and has no effect elsewhere. A preview with only ' +
+        '`join` is refused.',
+    ),
   expect: z
     .number()
     .int()

@@ -19,7 +19,7 @@ import {
   fixedBrokerSchema,
   type TcpAddress,
 } from './broker-schema.ts'
-import { type BrokerSources, combineSources, labelOf } from './broker-sources.ts'
+import { type BrokerSources, labelOf, startValues } from './broker-sources.ts'
 import { fixedAddresses, joinAddresses, type PeerAddresses } from './peer-addresses.ts'
 
 type PeerValues = NonNullable<BrokerValues['peers']>
@@ -85,7 +85,7 @@ interface CommonSettings extends Readonly<Tuning> {
  * format.
  */
 export function brokerSettings(sources: BrokerSources): BrokerSettings {
-  const values = combineSources(sources)
+  const values = startValues(sources)
   const schema = hasFixedIds(values, sources) ? fixedBrokerSchema() : brokerSchema
   // Zod's JIT compilation does not pay off for a single parse.
   const parsed = schema.safeParse(values, { jitless: true })

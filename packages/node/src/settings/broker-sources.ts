@@ -5,6 +5,7 @@ import { hostname } from 'node:os'
 import { ConfigError } from '@klamm/base/env'
 import { excerpt } from '@klamm/broker/config'
 import { withBackupUrl } from '../config/backup-option.ts'
+import { marksFor } from '../config/platform-marks.ts'
 import { type BrokerEnvironment, variableOf } from './broker-environment.ts'
 
 /** The sources of a broker's settings. Later properties override earlier ones. */
@@ -22,13 +23,36 @@ export function combineSources(sources: BrokerSources): Values {
   const { file = {}, environment, options = {} } = sources
   const layers = [file, environment?.values ?? {}, options].map(withoutAlias).map(withLongForms)
   const values = layers.reduce(merged, {})
-  const { id, voters, join } = values
+  const { id, voters, join, previewJoin } = values
   return {
     ...values,
-    join: typeof join === 'string' ? join.split(/[,\s]+/).filter(each => each !== '') : join,
+    join: listOf(join),
+    previewJoin: listOf(previewJoin),
     id: id === 'hostname' ? ordinalOf(environment?.hostname ?? hostname()) : id,
     voters: typeof voters === 'string' ? votersOf(voters, labelOf(['voters'], sources)) : voters,
   }
+}
+
+/**
+ * The settings with which this process starts. A preview inherits production's variables, and
+ * nothing shows whose cluster they name, so it joins only `previewJoin`. Throws ConfigError.
+ */
+export function startValues(sources: BrokerSources): Values {
+  const values = combineSources(sources)
+  const { preview } = marksFor(Object(values.backup), sources.environment?.marks) ?? {}
+  if (preview === undefined) return values
+  if (values.previewJoin !== undefined) return { ...values, join: values.previewJoin }
+  if (values.join === undefined && Object.keys(Object(values.voters)).length <= 1) return values
+  const name = values.join === undefined ? 'voters' : 'join'
+  throw new ConfigError(
+    `this preview (${preview}) may have inherited production's ${name}, and would then run its ` +
+      'jobs. Set previewJoin (KLAMM_BROKER_PREVIEW_JOIN) to a cluster for previews, or omit ' +
+      `${name} to run a broker of its own`,
+  )
+}
+
+function listOf(value: unknown): unknown {
+  return typeof value === 'string' ? value.split(/[,\s]+/).filter(each => each !== '') : value
 }
 
 /**
@@ -44,7 +68,7 @@ export function labelOf(path: readonly PropertyKey[], sources: BrokerSources): s
   if (isFromFile || keys.length === 0) return undefined
   // A single variable holds the whole list of voters, users or addresses.
   const [first = ''] = keys
-  return variableOf(['voters', 'users', 'join'].includes(first) ? [first] : keys)
+  return variableOf(['voters', 'users', 'join', 'previewJoin'].includes(first) ? [first] : keys)
 }
 
 function valueAt(values: unknown, path: readonly PropertyKey[]): unknown {

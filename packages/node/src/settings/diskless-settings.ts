@@ -6,7 +6,7 @@ import { isLoopback } from '../config/listeners.ts'
 import { validationError } from '../config/yaml/validation-error.ts'
 import { brokerFileSchema, brokerSchema, type TcpAddress } from './broker-schema.ts'
 import { checkMetricsAccess, credentialsOf, type PeerCredentials } from './broker-settings.ts'
-import { type BrokerSources, combineSources, labelOf } from './broker-sources.ts'
+import { type BrokerSources, labelOf, startValues } from './broker-sources.ts'
 
 export interface DisklessSettings {
   readonly join: readonly TcpAddress[]
@@ -20,11 +20,12 @@ export interface DisklessSettings {
   readonly ignored: readonly string[]
 }
 
-const used = 'join cluster peers logLevel metrics metricsToken allowUnauthenticated'.split(' ')
+const used =
+  'join previewJoin cluster peers logLevel metrics metricsToken allowUnauthenticated'.split(' ')
 
 /** Returns undefined if the sources describe a broker. Throws ConfigError. */
 export function disklessSettings(sources: BrokerSources): DisklessSettings | undefined {
-  const values = combineSources(sources)
+  const values = startValues(sources)
   if (values.join === undefined || values.dataDirectory !== undefined) return undefined
   const parsed = brokerSchema.partial({ dataDirectory: true }).safeParse(values, { jitless: true })
   if (!parsed.success) {

@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { folderUrl } from '../../../integration/backup/folder-url.ts'
 import { freePorts } from '../../../integration/free-ports.ts'
 import { bundledCommand } from '../../../integration/package/bundled.ts'
 import { type Instance, maxInstances, Platform } from '../platform.ts'
@@ -53,7 +53,7 @@ export async function copiedBackup(platform: Platform): Promise<void> {
 }
 
 function useBackup(platform: Platform): string {
-  const url = pathToFileURL(join(platform.directory, 'backup')).href
+  const url = folderUrl(platform.directory, 'backup')
   platform.env = { KLAMM_BROKER_BACKUP_URL: url, KLAMM_BROKER_BACKUP_INTERVAL_MS: '2000' }
   return url
 }

@@ -2,15 +2,15 @@
 
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { parseManifest } from '../../../../packages/broker/src/backup/core/names.ts'
+import { folderUrl } from '../../../integration/backup/folder-url.ts'
 import { eventually } from '../../../integration/eventually.ts'
 import type { Platform } from '../platform.ts'
 
 export async function lostDisks(platform: Platform): Promise<void> {
   const backup = join(platform.directory, 'backup')
   platform.env = {
-    KLAMM_BROKER_BACKUP_URL: pathToFileURL(backup).href,
+    KLAMM_BROKER_BACKUP_URL: folderUrl(backup),
     KLAMM_BROKER_BACKUP_RESTORE_IF_EMPTY: 'true',
   }
   const instances = await platform.found(3)

@@ -1,15 +1,14 @@
 // One instance whose disk does not last hands over through its backup. The first deploy overlaps.
 // The second is cancelled when its instance is ready, so the one before must serve again.
 
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { folderUrl } from '../../../integration/backup/folder-url.ts'
 import type { Platform } from '../platform.ts'
 
 export function useSingleInstance(platform: Platform): void {
   platform.env = {
     KLAMM_BROKER_JOIN: undefined,
     KLAMM_BROKER_EXPECT: undefined,
-    KLAMM_BROKER_BACKUP_URL: pathToFileURL(join(platform.directory, 'backup')).href,
+    KLAMM_BROKER_BACKUP_URL: folderUrl(platform.directory, 'backup'),
     KLAMM_BROKER_BACKUP_RESTORE_IF_EMPTY: 'true',
   }
 }

@@ -4,6 +4,7 @@
 //         ended without handing over, and only if its last restore point lacks the write
 // LEASE-3 a one-off process asks for no hand-over
 // LEASE-4 an instance whose successor has ended keeps the lease for `leaseMs`, unless it stops
+// LEASE-9 an instance does not start empty if the backup had a point when it was launched
 
 import { decode, unsealed } from '../../../../packages/broker/src/backup/codec.ts'
 import { parseManifest } from '../../../../packages/broker/src/backup/core/names.ts'
@@ -33,6 +34,8 @@ export class HandOverChecker {
   /** By run: when it took the lease back from a successor. Undefined until it has. */
   readonly #backMs = new Map<string, number | undefined>()
   readonly #instances: readonly Instance[]
+  /** How many instances had been launched at the first point. */
+  #launchedBeforePoint = Number.POSITIVE_INFINITY
 
   constructor(instances: readonly Instance[]) {
     this.#instances = instances
@@ -45,6 +48,7 @@ export class HandOverChecker {
     if (bytes === undefined) return
     const name = folder === 'points' ? parseManifest(text) : undefined
     if (name?.isPoint === true && name.round > 0) {
+      this.#launchedBeforePoint = Math.min(this.#launchedBeforePoint, this.#instances.length)
       this.#pointMs.set(by, Math.max(this.#pointMs.get(by) ?? 0, name.timeMs - wallOffsetMs))
     }
     // A late request can create an entry again that has been deleted.
@@ -60,6 +64,10 @@ export class HandOverChecker {
   }
 
   afterEvent(instances: readonly Instance[]): void {
+    const empty = instances.find(
+      (each, i) => i >= this.#launchedBeforePoint && each.hasStartedEmpty,
+    )
+    demand('LEASE-9', empty === undefined, () => `${empty?.node.name} has started without its data`)
     const valid = instances.filter(each => each.isAlive && each.single.isValid)
     demand('LEASE-1', valid.length <= 1, () => `${valid.map(({ node }) => node.name)} all serve`)
   }

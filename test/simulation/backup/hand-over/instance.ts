@@ -3,15 +3,18 @@
 
 import { uuidFrom } from '@klamm/base'
 import {
+  type Clock,
   ConfigError,
   type Env,
   type Logger,
   type Network,
+  type ObjectStore,
   ObjectStoreError,
   type StorageEngine,
 } from '@klamm/base/env'
 import { type Broker, type BrokerOptions, openBroker } from '@klamm/broker'
 import { SingleInstance } from '@klamm/broker/lease'
+import { RestoreError } from '@klamm/broker/restore'
 import type { SimNode, SimObjectStore } from '@klamm/sim'
 import type { TakeOverOptions } from '../../../../packages/broker/src/lease/successor.ts'
 import { holdsData } from '../../../../packages/broker/src/restore/broker-disk.ts'
@@ -20,8 +23,8 @@ import { eraseStorage, readMetaStore } from '../../../../packages/broker/src/sto
 export interface Site {
   readonly bucket: SimObjectStore
   readonly leaseMs: number
-  /** Whether the store behaves like a directory. */
-  readonly mayBeUnmounted?: boolean
+  /** The store as the machine sees it. Default: the bucket. */
+  readonly storeOf?: ((clock: Clock, machine: string) => ObjectStore) | undefined
   readonly backup: BrokerOptions['backup']
   readonly onBug: (error: unknown) => void
 }
@@ -47,6 +50,8 @@ export class Instance {
   hasReportedLoss = false
   /** How often it has replaced its data and served again. */
   comebacks = 0
+  /** Whether it has found nothing to restore. */
+  hasStartedEmpty = false
   broker: Broker | undefined
   readonly #site: Site
   readonly #env: Env
@@ -56,8 +61,7 @@ export class Instance {
   /** The machine must be down. A copied disk has the `diskId` of its original. */
   constructor(site: Site, node: SimNode, takeOver: TakeOverOptions = {}, diskId = node.name) {
     const env = node.start()
-    const { mayBeUnmounted = false } = site
-    const objects = { ...site.bucket.view(env.clock, node.name), mayBeUnmounted }
+    const objects = site.storeOf?.(env.clock, node.name) ?? site.bucket.view(env.clock, node.name)
     this.node = node
     this.takeOver = takeOver
     this.#site = site
@@ -84,7 +88,10 @@ export class Instance {
     })
     this.#running = this.#run().catch((failure: unknown) => {
       if (this.#stopped.signal.aborted || this.state === 'killed') return
-      const isRefused = failure instanceof ConfigError && takeOver.oneOff !== undefined
+      const isRefused =
+        failure instanceof RestoreError
+          ? failure.code === 'layout'
+          : failure instanceof ConfigError && takeOver.oneOff !== undefined
       if (!(failure instanceof ObjectStoreError || isRefused)) site.onBug(failure)
       this.#end('failed')
     })
@@ -161,6 +168,7 @@ export class Instance {
     const directoryId = uuidFrom(random)
     const broker = { brokerId: 1, zone: 'zone', directoryId, isVoter: true, storage }
     const { point, claimedId } = await this.single.restore(broker, this.#stopped.signal)
+    this.hasStartedEmpty ||= point === undefined
     if (point === undefined) await eraseStorage(storage)
     return claimedId
   }

@@ -9,11 +9,14 @@ import { SimCluster } from '../../../../packages/testing/src/simulation/sim-clus
 import { Instance } from './instance.ts'
 import { simulateHandOvers } from './simulation.ts'
 
-test.each(seeds([3, 6]))('deploys of a single instance lose nothing with seed %i', async seed => {
-  const { failure, handOvers } = await simulateHandOvers(seed)
-  expect(failure).toBeUndefined()
-  expect(handOvers).toBeGreaterThan(0)
-})
+test.each(seeds([3, 6, 10]))(
+  'deploys of a single instance lose nothing with seed %i',
+  async seed => {
+    const { failure, handOvers } = await simulateHandOvers(seed)
+    expect(failure).toBeUndefined()
+    expect(handOvers).toBeGreaterThan(0)
+  },
+)
 
 test('a successor waits while an instance without a lease makes points', async () => {
   const world = new SimWorld({ seed: 1 })

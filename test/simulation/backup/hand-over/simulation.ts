@@ -1,9 +1,11 @@
 // Deploys a single instance with `restoreIfEmpty` again and again under load, on a platform that
 // overlaps and cancels deploys and kills, freezes and cuts off machines, with a slow store.
+// For every tenth seed the store is a folder on NFS, which answers from a cache and gets unmounted.
 //
 // LEASE-2 after faults end, one of the instances that are left serves
 
 import { present, type Random, seededRandom } from '@klamm/base'
+import type { Clock, ObjectStore } from '@klamm/base/env'
 import { type SimNode, SimObjectStore, SimWorld } from '@klamm/sim'
 import type { RunResult } from '../../seeds.ts'
 import { demand } from '../../violation.ts'
@@ -11,6 +13,7 @@ import { faultOf, scenarioOf } from '../scenario.ts'
 import { Callers, readStored } from './callers.ts'
 import { HandOverChecker } from './checker.ts'
 import { Instance, type Site } from './instance.ts'
+import { MountedStore } from './mounted-store.ts'
 
 export interface HandOverResult extends RunResult {
   readonly handOvers: number
@@ -30,7 +33,8 @@ const orderly = ['deploy', 'deploy', 'deployTwo', 'stopOld', 'stopOld', 'cancel'
 /** The application's own mistakes, with which no lease may run out either. */
 const mistakes = ['crashLoop', 'exit', 'oneOff'] as const
 const faults = ['kill', 'killNew', 'restart', 'freeze', 'cutOff', 'storeFault'] as const
-type Action = (typeof orderly | typeof mistakes | typeof faults)[number]
+const mountFaults = ['unmount', 'deployUnmounted', 'deployUnmounted'] as const
+type Action = (typeof orderly | typeof mistakes | typeof faults | typeof mountFaults)[number]
 
 export async function simulateHandOvers(
   seed: number,
@@ -61,6 +65,8 @@ class Platform {
   readonly #site: Site
   readonly #callers = new Map<Instance, { readonly callers: Callers; readonly node: SimNode }>()
   readonly #isOrderly: boolean
+  /** The machines that lack the backup's folder. */
+  readonly #unmounted = new Set<string>()
   /** The time that a request or its response takes at most, while nothing else is wrong. */
   readonly #delayMs: number
   /** A build that throws once it is ready, and how often it is started again. */
@@ -81,7 +87,8 @@ class Platform {
       retentionMs: this.#random.pick([8_000, 600_000]),
       sizes: { ...sizes, objectBytes: 20_000, extentBytes: this.#random.pick([2_000, 1_000_000]) },
     }
-    this.#site = { bucket, leaseMs, backup, mayBeUnmounted: seed % 10 === 0, onBug: this.#onBug }
+    const storeOf = seed % 10 === 0 ? this.#mount : undefined
+    this.#site = { bucket, leaseMs, backup, storeOf, onBug: this.#onBug }
     bucket.setFaults({ delayMs: this.#delayMs })
     bucket.onChange = change => {
       const offsetMs = change.by === '' ? 0 : world.node(change.by).wallMs - scheduler.nowMs
@@ -92,7 +99,8 @@ class Platform {
   async run(durationMs: number): Promise<void> {
     const { scheduler } = this.world
     const random = this.#random
-    const actions: readonly Action[] = [...orderly, ...mistakes, ...(this.#isOrderly ? [] : faults)]
+    const harms = [...faults, ...(this.#site.storeOf ? mountFaults : [])]
+    const actions: readonly Action[] = [...orderly, ...mistakes, ...(this.#isOrderly ? [] : harms)]
     this.#act(random.pick(['deploy', 'deploy', 'deployTwo']))
     while (scheduler.nowMs < durationMs) {
       await this.#runUntil(() => false, random.below(leaseMs))
@@ -115,6 +123,7 @@ class Platform {
     this.#crashLoop = undefined
     bucket.setFaults()
     bucket.unreachableFrom.clear()
+    this.#unmounted.clear()
     for (const { callers } of this.#callers.values()) callers.isStopped = true
     // Until then a start may fail, or a request of the faulty time may arrive.
     await this.#runUntil(() => false, 3 * leaseMs)
@@ -187,7 +196,13 @@ class Platform {
       const instance = this.#start()
       scheduler.after(forMs / 4, () => instance?.kill())
     } else if (action === 'freeze') random.pick(alive).node.freeze(forMs)
-    else if (action === 'cutOff') {
+    else if (action === 'unmount' || action === 'deployUnmounted') {
+      const isNew = action === 'deployUnmounted'
+      const name = isNew ? this.#nextName : random.pick(alive).node.name
+      this.#unmounted.add(name)
+      scheduler.after(forMs, () => this.#unmounted.delete(name))
+      if (isNew) this.#start()
+    } else if (action === 'cutOff') {
       const { name } = random.pick(alive).node
       bucket.unreachableFrom.add(name)
       scheduler.after(forMs, () => bucket.unreachableFrom.delete(name))
@@ -204,7 +219,7 @@ class Platform {
   /** Without a machine, on a new one, whose clock is up to an hour wrong. */
   #start(machine?: SimNode, takeOver?: Instance['takeOver']): Instance | undefined {
     if (this.#alive.length >= maxInstances) return undefined
-    const name = `instance-${this.instances.length + 1}`
+    const name = this.#nextName
     const node = machine ?? this.world.node(name)
     if (machine === undefined) node.setWallOffset(this.#random.pick([0, -1, 1]) * 3_600_000)
     const instance = new Instance(this.#site, node, takeOver)
@@ -214,6 +229,17 @@ class Platform {
     this.#callers.set(instance, { callers, node: app })
     callers.run().catch(this.#onBug)
     return instance
+  }
+
+  get #nextName(): string {
+    return `instance-${this.instances.length + 1}`
+  }
+
+  readonly #mount = (clock: Clock, machine: string): ObjectStore => {
+    const local = new SimObjectStore(this.world.scheduler, this.world.random(`disk of ${machine}`))
+    const isMounted = (): boolean => !this.#unmounted.has(machine)
+    const server = this.#site.bucket.view(clock, machine)
+    return new MountedStore(server, local.view(clock), clock, isMounted)
   }
 
   readonly #onBug = (error: unknown): void => {

@@ -1,7 +1,7 @@
 // The keys of a backup's objects. A manifest's name says all that a list of restore points shows.
 //
 //   klamm-backup.json                       which cluster the prefix belongs to
-//   klamm-write-check                       empty: tests the conditional writes of an S3 store
+//   klamm-write-check                       empty: tests an S3 store, or creates a preview's folder
 //   HISTORY/points/TERM-ROUND-TIME-KIND     a manifest
 //   HISTORY/points/TERM-leased              empty: that term's controller held the lease
 //   HISTORY/data/TERM-ROUND-BROKER-NUMBER   batches and index pages

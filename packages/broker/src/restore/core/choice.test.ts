@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest'
-import { choosePoint, type ListedHistory, newHistoryId, type WantedPoint } from './choice.ts'
+import {
+  choosePoint,
+  currentHistory,
+  type ListedHistory,
+  newHistoryId,
+  type WantedPoint,
+} from './choice.ts'
 
 /** A negative time stands for an upload that did not finish. */
 function history(id: string, ...times: number[]): ListedHistory {
@@ -30,8 +36,23 @@ test('a history that began after the other had ended succeeds it', () => {
   expect(chosen(all, { atMs: 105 })).toEqual(['original', 90])
 })
 
-test.each([105, 120])('histories that ran side by side must be named (until %i)', lastMs => {
-  const all = [history('original', 10, lastMs), history(restored, 110)]
+test('a restore replaces a history that was stopped only after the command had run', () => {
+  const all = [history('original', 10, 105), history(restored, 110)]
+  expect(currentHistory('the store', all, undefined)).toBe(restored)
+  expect(() => currentHistory('the store', all, 'original')).toThrow('has replaced "original"')
+})
+
+test('a restore that has made no point replaces nothing, and an earlier history never does', () => {
+  const unused = [history('original', 10), history(restored, -110)]
+  expect(currentHistory('the store', unused, undefined)).toBe('original')
+  const returned = [history('original', 500), history(restored, 110)]
+  expect(() => currentHistory('the store', returned, undefined)).toThrow('at the same time')
+})
+
+test.each([115, 120])('histories that ran side by side must be named (until %i)', lastMs => {
+  const all = [history('original', 10, lastMs), history(restored, 110, 118)]
   expect(() => chosen(all)).toThrow(expect.objectContaining({ code: 'ambiguous' }))
+  expect(() => currentHistory('the store', all, undefined)).toThrow('move their folders')
+  expect(currentHistory('the store', all, 'original')).toBe('original')
   expect(chosen(all, { history: 'original' })).toEqual(['original', lastMs])
 })

@@ -69,41 +69,62 @@ export function choosePoint(
     const known = all.map(each => each.id).join(', ') || 'none'
     throw new RestoreError('noPoint', `${location} has no history "${id}"; it has: ${known}`)
   }
+  const [newest, ...others] = contenders(histories, atMs)
+  if (newest === undefined) throw noPoint(location, histories, atMs)
+  if (others.length === 0) return newest
+  const problem = concurrency(location, [newest, ...others])
+  throw new RestoreError('ambiguous', `${problem}: name one of these histories`)
+}
+
+/**
+ * The newest point, and then that of every other history which its own has not replaced. A history
+ * replaces those that began before it, and ended before its first point.
+ */
+export function contenders(
+  histories: readonly ListedHistory[],
+  atMs = Number.POSITIVE_INFINITY,
+): ChosenPoint[] {
   const [newest, ...others] = histories
     .flatMap(history => {
       const name = newestPoint(history.manifests, atMs)
       return name === undefined ? [] : [{ history, name }]
     })
     .sort((a, b) => b.name.timeMs - a.name.timeMs)
-  if (newest === undefined) throw noPoint(location, histories, atMs)
-  const concurrent = others.filter(({ name }) => name.timeMs > historyStartMs(newest.history.id))
-  if (concurrent.length === 0) return newest
-  const list = [newest, ...concurrent].map(
-    ({ history, name }) => `${history.id} (${timeText(name.timeMs)})`,
-  )
-  throw new RestoreError(
-    'ambiguous',
-    `several copies of the cluster have written to ${location} at the same time, so name one ` +
-      `of these histories: ${list.join(', ')}`,
-  )
+  if (newest === undefined) return []
+  const { id, manifests } = newest.history
+  const first = manifests.find(({ isPoint }) => isPoint) ?? newest.name
+  const isReplaced = ({ history, name }: ChosenPoint): boolean =>
+    historyStartMs(history.id) < historyStartMs(id) && name.timeMs <= first.timeMs
+  return [newest, ...others.filter(each => !isReplaced(each))]
 }
 
 /**
- * The history for a restore that nobody watches; undefined if none has a point. The store does not
- * tell a drill from a recovery, so several are a RestoreError.
+ * The history for a restore that nobody watches; undefined if none has a point. `own` is the one
+ * whose lease the instance already uses. Throws RestoreError rather than drop a history's writes.
  */
-export function onlyHistory(location: string, all: readonly ListedHistory[]): string | undefined {
-  const found = all.flatMap(({ id, manifests }) => {
-    const name = newestPoint(manifests)
-    return name === undefined ? [] : [{ id, time: timeText(name.timeMs) }]
-  })
-  if (found.length <= 1) return found[0]?.id
-  const list = found.map(({ id, time }) => `${id} (${time})`).join(', ')
+export function currentHistory(
+  location: string,
+  all: readonly ListedHistory[],
+  own: string | undefined,
+): string | undefined {
+  const points = contenders(all)
+  const [id, ...others] = points.map(({ history }) => history.id)
+  if (own !== undefined && id !== undefined) {
+    if ([id, ...others].includes(own)) return own
+    const problem = `the history "${id}" in ${location} has replaced "${own}"`
+    throw new RestoreError('ambiguous', `${problem}: start this instance again`)
+  }
+  if (others.length === 0) return id
   throw new RestoreError(
     'ambiguous',
-    `${location} has several histories: ${list}. Set backup.history (--backup-history for ` +
-      '"klamm up") to the one to continue, or delete the folders of copies that have ended',
+    `${concurrency(location, points)}: stop the copies that must not continue, and move their ` +
+      'folders out of the backup',
   )
+}
+
+function concurrency(location: string, points: readonly ChosenPoint[]): string {
+  const list = points.map(({ history, name }) => `${history.id} (${timeText(name.timeMs)})`)
+  return `several copies of the cluster have written to ${location} at the same time, ${list.join(', ')}`
 }
 
 function noPoint(location: string, histories: readonly ListedHistory[], atMs: number): Error {
