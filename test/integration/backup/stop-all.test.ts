@@ -5,6 +5,7 @@ import { temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
 import { freePorts } from '../free-ports.ts'
+import { klamm } from '../klamm-command.ts'
 import { folderUrl } from './folder-url.ts'
 
 test('three instances that close together leave a point with the last job', async () => {
@@ -25,8 +26,9 @@ test('three instances that close together leave a point with the last job', asyn
   await Promise.all(brokers.map(each => each.close()))
 
   const dataDirectory = join(root, 'restored')
-  const restoring = { ...common, dataDirectory, backup: { ...backup, restoreIfEmpty: true } }
-  await using restored = await startBroker(restoring)
+  const restoring = await klamm('restore', backup.url, '--data', dataDirectory, '--zones', '1')
+  expect(restoring.code).toBe(0)
+  await using restored = await startBroker({ ...common, dataDirectory })
   await restored.ready()
   expect(await (await restored.client().queue('mail')).getJob('last')).toBeDefined()
 })
