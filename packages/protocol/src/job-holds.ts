@@ -125,6 +125,7 @@ export function holdText({ step, reason, newStep, error }: JobHold): {
     cause: `the handler has not called the stored step ${name} again${waits}`,
     remedy:
       'Start a worker of the build that has stored the step, or keep both paths with step.patched. ' +
+      'If other jobs have taken the new path, name one of its steps in the option impliedBy. ' +
       'List the step in removedSteps only if it is gone or has moved: a renamed one would run again. ' +
       "If the worker's log says that the replay fails, correct that error instead.",
   }

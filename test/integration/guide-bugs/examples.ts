@@ -162,7 +162,7 @@ function saga(card: string, states: string[], then: (run: Run) => Promise<unknow
       'queues.ts': [
         queueImports,
         changed(part(sagaText, 'const shared', '/** A call that throws'), {
-          'client: cluster.client(), ': '',
+          '{ client: cluster.client() }': '{}',
         }),
         'export { hotels, trips }',
       ].join('\n'),

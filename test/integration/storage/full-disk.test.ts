@@ -208,6 +208,9 @@ test.skipIf(disk === undefined)(
     }
     // A broker that starts now fails with a clear error, and its data remains intact.
     await cluster.kill(2)
+    // The broker would reuse this file's space.
+    rmSync(join(directory.path, 'broker-2', '.lock'), { force: true })
+    fillWith(foreign)
     await expect(cluster.restart(2)).rejects.toThrow('no space left')
     await using patient = cluster.client().producer()
     const sent = patient.send({ topic: 'orders', messages: [{ value: 'patient' }] })

@@ -14,7 +14,7 @@ async function runOnce(seed: number): Promise<string[]> {
     const done = new Set<number>()
     world.program('worker', async ({ client, incarnation, real }) => {
       setInterval(() => seen.push(`process ${incarnation} at ${performance.now()}`), 3_000)
-      const queue = await client().queue<number>('jobs')
+      const queue = await client().queue<number>('jobs', { sendTimeout: false })
       const handle = async ({ data }: { data: number }): Promise<string> => {
         await new Promise(resolve => setTimeout(resolve, Math.random() * 4_000))
         // Each query ends after a real time that no seed determines.
@@ -27,7 +27,7 @@ async function runOnce(seed: number): Promise<string[]> {
       }
       queue.worker(handle)
     })
-    const queue = await world.client().queue<number>('jobs')
+    const queue = await world.client().queue<number>('jobs', { sendTimeout: false })
     for (let job = 0; job < jobCount; job++) {
       await queue.add('job', job)
       await sleep(Math.random() * 3_000)
