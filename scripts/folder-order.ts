@@ -18,7 +18,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
     lease demotion apis server`,
   'broker/src/jobs': `table state rules serving bullmq events migration forwarding inbox
     share-consumers subscriptions store-replica.ts report.ts stuck-log.ts job-stores.ts erasure
-    deploy-rules.ts`,
+    retention-holds.ts deploy-rules.ts`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     queue-topic-warning.ts consumer producer pipeline share queue kafka.ts define kafkajs bullmq
     opentelemetry schema-registry deploy-check internal.ts`,

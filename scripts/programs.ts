@@ -64,6 +64,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
       'test/simulation/subscriptions/main.ts',
       'a topic and its subscriptions under faults',
     ],
+    'sim:keeping': ['test/simulation/keeping/main.ts', 'work that is left alone for weeks'],
     'sim:admission': [
       'test/simulation/admission/main.ts',
       'one program for every way into a queue',

@@ -57,6 +57,7 @@ const slowSimulations: Readonly<Record<string, readonly string[]>> = {
   ],
   leaderless: ['keyless'],
   mutations: ['mutations'],
+  keeping: ['keeping', 'simulation'],
   programs: ['replay'],
   queue: [
     'adding/enqueue-full-disk',

@@ -30,6 +30,7 @@ export const areas: readonly Area[] = [
   [['client/define/topics/**', '*/**/*subscri*', '*/**/subscri*/**'], 'sim:subscriptions'],
   [['client/{define,deploy-check,queue/steps}/**', 'testing/check-deploy/**'], 'sim:builds'],
   [['client/queue/steps/**', 'broker/jobs/**/*step*'], 'long --full --only steps'],
+  [['broker/retention/**', 'broker/jobs/**/*{result,retention,trimming}*'], 'sim:keeping'],
   [['*/**/bullmq/**'], 'sim:bullmq'],
   [
     ['broker/{backup,restore,lease}/**', 'node/objects/**'],

@@ -44,6 +44,7 @@ const simulations: readonly Row[] = [
   ['admission', 'simulation/admission', [1, 2, 30]],
   ['definitions', 'simulation/definitions', [4, 4, 62], '--seconds', '240'],
   ['subscriptions', 'simulation/subscriptions', [2, 4, 60]],
+  ['keeping', 'simulation/keeping', [3, 2, 40]],
   ['builds', 'simulation/builds', [3, 3, 60]],
   ['bullmq', 'simulation/bullmq', [5, 5, 60]],
   ['backup', 'simulation/backup', [6, 3, 30]],

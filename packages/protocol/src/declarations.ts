@@ -2,6 +2,8 @@
 // settings, and the leader of partition 0 to the schedulers. Times are by that leader's clock. See
 // docs/internals/design/job-store.md#declared-settings.
 
+import { defaultDeadLetterRetentionMs } from './job-fields.ts'
+
 export const declarationLimits = {
   /** How often a process with an open definition reports that its build is running. */
   heartbeatMs: 15_000,
@@ -67,7 +69,7 @@ export interface SchedulerDeclaration {
 export type SchedulerProblem = readonly [id: string, problem: string]
 export type SchedulerChange = readonly [id: string, change: 'added' | 'changed' | 'removed']
 
-/** What brokers read of the JSON in the group config `klamm.declared`. The rest is the clients'. */
+/** What brokers read of the JSON in the group config `klamm.declared`, besides `deadLetterMs`. */
 export interface SettingsHead {
   /** Each change must raise it by 1. */
   readonly revision: number
@@ -87,6 +89,23 @@ export function parseSettingsHead(text: string | undefined): SettingsHead | unde
   } catch {
     return undefined
   }
+}
+
+/**
+ * How long a job store keeps dead letters; undefined until they are removed. `retention` is the own
+ * `retention.ms` of the dead letter topic. Clients create that with a default, which limits only
+ * copies unless `declared`, the group config `klamm.declared`, shows that somebody has chosen it.
+ */
+export function deadLetterMs(
+  retention: string | null | undefined,
+  declared: string | null | undefined,
+): number | undefined {
+  const ms = Number(retention ?? -1)
+  const head = Object(parseSettingsHead(declared ?? undefined))
+  const isChosen = Boolean(
+    head.declared?.deadLetterRetention ?? head.overrides?.deadLetterRetention,
+  )
+  return ms < 0 || (ms === defaultDeadLetterRetentionMs && !isChosen) ? undefined : ms
 }
 
 /** Whether a declaration by `next` replaces that by `stored`. */

@@ -88,7 +88,7 @@ export const replacesHeader = 'klamm.replaces'
 /** On a job that is dead for its wrong options: the id that it would have had. */
 export const givenIdHeader = 'klamm.given.id'
 
-/** How long a chosen id is reserved by default: 24 hours. */
+/** How long a chosen id is reserved at least, by default: 24 hours. */
 export const defaultDedupMs = 86_400_000
 
 export interface JobBackoff {
@@ -265,7 +265,7 @@ export interface JobRefusal {
   readonly message: string
 }
 
-/** The `retention.ms` with which clients create a dead letter topic: 14 days. */
+/** The `retention.ms` with which clients create a dead letter topic; see `deadLetterMs`. */
 export const defaultDeadLetterRetentionMs = 14 * 86_400_000
 
 /** The `retention.ms` of `Q.job-events`, which has the progress and the results of jobs. */

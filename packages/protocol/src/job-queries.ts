@@ -55,12 +55,17 @@ export interface FlowLink extends JobAddress {
   readonly ref: string
 }
 
+/** Where a result is stored: the partition, the number of its job, and the start that made it. */
+export type ResultPlace = readonly [partition: number, number: number, start: number]
+
 export interface JobDependency extends FlowLink {
   /** Missing until the dependency has finished. */
   readonly state?: 'completed' | 'dead' | 'cancelled' | undefined
   readonly result?: Base64 | undefined
   /** The result was too large to copy to all dependents; it is with the dependency. */
   readonly isResultOmitted?: boolean | undefined
+  /** Where an omitted result stays for this job. Brokers before 0.10.0 do not keep it. */
+  readonly resultAt?: ResultPlace | undefined
   /** The dependency has not completed, and never will. */
   readonly isDeleted?: boolean | undefined
   /** The dependency has been retried since this end, when the job had started already. */
@@ -207,6 +212,10 @@ export interface StoreSummary {
   readonly recoveredAt?: number | undefined
   /** The size of the store's rows. */
   readonly bytes: number
+  /** About how much of that the dead letters have. Missing without any. */
+  readonly deadBytes?: number | undefined
+  /** How much of it are results that have left the history, and stay for their dependents. */
+  readonly keptResultBytes?: number | undefined
   /** The first 1,000 workers. */
   readonly workers: readonly {
     readonly label: string
@@ -318,7 +327,13 @@ export interface JobQueries {
       readonly cursor?: string | undefined
     },
   ]
-  dependencies: [PageQuery & { readonly id: string }, Page<JobDependency>]
+  /** `number` tells the job from others with its id. Brokers before 0.10.0 refuse it. */
+  dependencies: [
+    PageQuery & { readonly id: string; readonly number?: number | undefined },
+    Page<JobDependency> & { readonly runsAfterFailure?: boolean | undefined },
+  ]
+  /** The result at a `ResultPlace`, also if its job has left the history. */
+  result: [{ readonly id: string; readonly number: number }, Base64 | null]
   /** The steps of a claimed job whose `order` is above `after`. Null for a claim that has ended. */
   steps: [{ readonly claim: Claim; readonly after: number }, readonly JobStep[] | null]
   /** There may be fewer answers than reads, but at least one. */

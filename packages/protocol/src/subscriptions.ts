@@ -137,6 +137,8 @@ export interface SubscriptionSummary extends TopicPosition {
   readonly generation: number
   /** The number of unfinished jobs from each partition. */
   readonly unfinished: readonly number[]
+  /** By partition: the first offset that it has not read, or has passed over. Since 0.10.0. */
+  readonly neededFrom?: readonly number[] | undefined
   /** The events that become jobs. Missing if all do. */
   readonly events?: readonly string[] | undefined
   /** The offsets that were deleted before they were read, and when that was last noticed. */

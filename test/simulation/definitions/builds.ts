@@ -14,6 +14,8 @@ export interface Build {
 interface Scheduler {
   readonly job: string
   readonly every: number
+  /** Each tick has a job, also without a worker for it, so that the checks see all ticks. */
+  readonly missed?: 'all'
   readonly options: { readonly group?: string }
 }
 
@@ -43,7 +45,7 @@ export function randomBuild(random: Random): Build {
   const scheduler = (): Scheduler => {
     const hasGroup = !settings.get('ordered') && random.chance(0.5)
     const options = hasGroup ? { group: random.pick(['a', 'b', 'c']) } : {}
-    return { job: random.pick(jobs), every: random.pick(intervalsMs), options }
+    return { job: random.pick(jobs), every: random.pick(intervalsMs), missed: 'all', options }
   }
   const schedulers = Object.fromEntries(some(schedulerIds).map(id => [id, scheduler()]))
   return { settings, jobs, schedulers: random.chance(0.75) ? schedulers : undefined }

@@ -82,7 +82,7 @@ class Deploys {
     await this.#race()
     await (await site.operator()).upsertJobScheduler(
       upsertedId,
-      { every: maxIntervalMs },
+      { every: maxIntervalMs, missed: 'all' },
       { name: 'send' },
     )
     const steps = [

@@ -21,10 +21,15 @@ export class Site {
   #processCount = 0
   #operator: Promise<Queue> | undefined
 
-  constructor(world: SimWorld = new SimWorld({ seed: 1 }), brokerIds: readonly number[] = [1]) {
+  constructor(
+    world: SimWorld = new SimWorld({ seed: 1 }),
+    brokerIds: readonly number[] = [1],
+    configs: Readonly<Record<string, string>> = {},
+  ) {
     const config = new Map([
       ...defaultConfig(brokerIds.length),
       ['offsets.topic.num.partitions', '1'],
+      ...Object.entries(configs),
     ])
     this.world = world
     this.cluster = new SimCluster({ world, brokerIds, config })
@@ -50,6 +55,16 @@ export class Site {
       .flatMap(({ partitions }) => partitions.all)
       .filter(each => each.topicName === queueName && each.partitionIndex === 0)
     return Math.max(...replicas.map(({ leader }) => leader?.leaderEpoch ?? 0))
+  }
+
+  /** What the running brokers add to health. */
+  get notices(): string[] {
+    return this.cluster.running.flatMap(each => each.report().notices.map(({ message }) => message))
+  }
+
+  /** Puts the clocks of all machines this far ahead. Default retentions count that time. */
+  setDays(days: number): void {
+    for (const node of this.world.nodes) node.setWallOffset(days * 86_400_000)
   }
 
   sleep(ms: number): Promise<void> {

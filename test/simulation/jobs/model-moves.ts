@@ -107,8 +107,12 @@ export function jobAppeared(
       id,
       'overlaps the previous one',
     )
+    const isWaiting = last?.state === 'waiting' && last.start === 0 && model.jobs.has(last.number)
+    const pilesUp = missed === 'once' && isWaiting && !model.mayBeTooNew(last, rules)
+    must('JOB-63', !pilesUp, model, id, 'was added beside a run that has not started')
     ticks.push(tickMs)
     scheduler.last = model.create({ id, name, data, rules })
+    scheduler.last.isSkippable = missed === 'skip'
   } else {
     const isExpected = linked !== undefined && nameOf(linked) === nameOf(model.place)
     must('JOB-7', isExpected, model, id, 'has appeared twice, or without a cause')
@@ -120,6 +124,14 @@ export function jobAppeared(
 export function jobVanished(model: Model, job: Job): void {
   const { settings, counts, nowMs } = model
   const { id, state, at } = job
+  if (!isFinal(state) && job.start === 0) {
+    // The scheduler's option may have changed since it added the job.
+    const skips = model.schedulers.get(id.split(':')[0] ?? '')?.definition.missed === 'skip'
+    if (job.isSkippable || skips) {
+      model.delete(job)
+      return
+    }
+  }
   must('JOB-2', isFinal(state), model, id, `was deleted while ${state}`)
   const isKept = (other: Job) => other.state === 'completed' || other.state === 'cancelled'
   const isExcess =

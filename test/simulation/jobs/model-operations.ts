@@ -185,8 +185,7 @@ function add(model: Model, given: NewJob): boolean {
     const { window } = reservation
     reservation.sinceMs = Math.min(reservation.sinceMs, model.nowMs)
     if (window !== 'finished' && model.nowMs < reservation.sinceMs + window) return false
-    const isLive = earlier !== undefined && !isFinal(earlier.state)
-    if (isLive && (window === 'finished' || !earlier.wasDue)) return false
+    if (earlier !== undefined && !isFinal(earlier.state)) return false
   }
   if (given.debounce !== undefined) {
     model.addDebounced(given, given.debounce)
@@ -233,6 +232,8 @@ function retry(model: Model, job: Job): boolean | typeof refused {
   Object.assign(job, { order: 0, attemptsMade: 0, isSuspect: false, continues: false })
   Object.assign(job, { result: undefined, runAt: undefined, isReplaced: false, behind: undefined })
   job.isEarlier ||= model.latest.get(job.id) !== job
+  if (job.hasWindow && model.latest.get(job.id) === job && !model.reservations.has(job.id))
+    model.reservations.set(job.id, { window: 'finished', sinceMs: job.addedAt })
   model.move(job, dependencies.every(({ ending }) => ending) ? 'waiting' : 'blocked')
   return true
 }

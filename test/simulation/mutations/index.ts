@@ -33,6 +33,7 @@ import { jobVersionMutations } from './job-versions.ts'
 import { jobWaitMutations } from './job-waits.ts'
 import { joiningMutations } from './joining.ts'
 import { kafkaClientMutations } from './kafka-clients.ts'
+import { keepingMutations } from './keeping.ts'
 import { keyStateMutations } from './key-state.ts'
 import { metadataMutations } from './metadata.ts'
 import type { Mutation } from './mutation.ts'
@@ -86,6 +87,7 @@ export const mutations: readonly Mutation[] = [
   ...jobAdmissionMutations,
   ...definitionMutations,
   ...subscriptionMutations,
+  ...keepingMutations,
   ...jobStatisticsMutations,
   ...jobWaitMutations,
   ...crashingJobMutations,

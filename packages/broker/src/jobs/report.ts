@@ -59,6 +59,8 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     },
     heldAfterCrash: summary.heldAfterCrash,
     invalid: summary.invalid,
+    deadBytes: summary.deadBytes,
+    keptResultBytes: summary.keptResultBytes,
     ...(summary.subscription && { subscription }),
     byName: [...store.statistics.counted].map(([name, figures]) => [name, cellsOf(figures)]),
     deliveries: { ...store.tally },

@@ -169,6 +169,8 @@ export interface JobStoreReport {
     | 'heldBy'
     | 'stuck'
     | 'heldAfterCrash'
+    | 'deadBytes'
+    | 'keptResultBytes'
     | 'overdue'
     | 'invalid'
     | 'unhandled'

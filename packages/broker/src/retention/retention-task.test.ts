@@ -31,6 +31,7 @@ async function aged(configs: Readonly<Record<string, string>>, agesMs: readonly 
   const retention = Retention.start({
     pacer: pacerOn(clock),
     producerMemory: { relieve() {} },
+    neededFrom: async (_, offset) => offset,
     clock,
     partitions: [partition],
     checkIntervalMs: () => intervalMs,
@@ -84,6 +85,7 @@ test('expires idle producers according to the current value of the expiration co
   await using _retention = Retention.start({
     pacer: pacerOn(clock),
     producerMemory: { relieve() {} },
+    neededFrom: async (_, offset) => offset,
     clock,
     partitions: [partition],
     checkIntervalMs: () => intervalMs,

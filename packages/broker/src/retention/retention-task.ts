@@ -11,6 +11,16 @@ import type { ProducerMemory } from '../partition/producer-memory.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
 import { firstRetainedOffset, type RetentionLimits } from './core/retention-policy.ts'
 
+/**
+ * Asked before a `retention.ms` that nobody has set deletes the records before an offset. Returns
+ * the first of them that must stay, or else that offset.
+ */
+export type NeededFrom = (
+  partition: Partition,
+  expiredBefore: number,
+  signal: AbortSignal,
+) => Promise<number>
+
 export interface RetentionOptions {
   readonly clock: Clock
   readonly pacer: Pacer
@@ -21,6 +31,7 @@ export interface RetentionOptions {
   /** The current value of producer.id.expiration.ms. */
   readonly producerExpirationMs: () => number
   readonly producerMemory: Pick<ProducerMemory, 'relieve'>
+  readonly neededFrom: NeededFrom
   readonly onFailure: (error: unknown) => void
 }
 
@@ -58,9 +69,27 @@ export class Retention implements AsyncDisposable {
           await this.#options.pacer.turn(signal)
         partition.log.expireProducers(producerExpirationMs())
         const wallMs = retentionTimeMs(clock, partition)
-        while (applyRetention(partition, wallMs)) await this.#options.pacer.turn(signal)
+        while (isRetained(partition) && (await this.#apply(partition, wallMs, signal)))
+          await this.#options.pacer.turn(signal)
       }
     }
+  }
+
+  /** Applies retention to one partition. Returns true if more records may be due for deletion. */
+  async #apply(partition: Partition, wallMs: number, signal: AbortSignal): Promise<boolean> {
+    const { leader, log, config } = partition
+    const { logStartOffset } = log
+    let { offset, hasMore } = retainedFrom(partition, logStartOffset, config, wallMs)
+    if (offset > logStartOffset && config.isRetentionDefault) {
+      const needed = await this.#options.neededFrom(partition, offset, signal)
+      if (partition.leader !== leader || partition.config !== config) return false
+      if (needed < offset) {
+        const bySize = retainedFrom(partition, log.logStartOffset, sizeLimit(config), wallMs)
+        offset = Math.max(needed, bySize.offset)
+      }
+    }
+    if (leader !== undefined) partition.startAt(leader, offset)
+    return hasMore && log.logStartOffset > logStartOffset
   }
 }
 
@@ -69,16 +98,14 @@ export function retentionTimeMs(clock: Clock, { config }: Partition): number {
   return clock.wallMs() - (config.isRetentionDefault ? (clock.skippedMs?.() ?? 0) : 0)
 }
 
-/** Applies retention to one partition. Returns true if more records may be due for deletion. */
-function applyRetention(partition: Partition, wallMs: number): boolean {
-  const { leader, log, config } = partition
+/** The start of a tiered partition changes only through the metadata. */
+function isRetained({ leader, config }: Partition): boolean {
   if (leader === undefined || !config.isDeleted || config.hasOwnRetention) return false
-  // The start of a tiered partition changes only through the metadata.
-  if (config.localRetention !== undefined) return false
-  const { logStartOffset } = log
-  const { offset, hasMore } = retainedFrom(partition, logStartOffset, config, wallMs)
-  partition.startAt(leader, offset)
-  return hasMore && log.logStartOffset > logStartOffset
+  return config.localRetention === undefined
+}
+
+export function sizeLimit({ retentionBytes }: RetentionLimits): RetentionLimits {
+  return { retentionMs: -1, retentionBytes }
 }
 
 /** One step of the search for the first local offset that `limits` keep, from `logStartOffset`. */

@@ -12,6 +12,7 @@ import type { ProducerIds } from '../coordinator/producer-ids.ts'
 import type { PeerMonitor } from '../demotion/peer-monitor.ts'
 import type { Purges } from '../jobs/erasure/purges.ts'
 import type { JobStores } from '../jobs/job-stores.ts'
+import { RetentionHolds } from '../jobs/retention-holds.ts'
 import { storeShares } from '../jobs/share-consumers/share-access.ts'
 import type { MetadataChanges } from '../metadata/index.ts'
 import { AutopilotReadiness, brokerLayers } from '../metadata/index.ts'
@@ -118,6 +119,7 @@ export class BrokerComponents implements AsyncDisposable {
   readonly schedules: Schedules
   readonly jobStores: JobStores
   readonly purges: Purges
+  readonly retentionHolds: RetentionHolds
   readonly sharePartitions: SharePartitions
   readonly fetchSessions: BrokerServices['fetchSessions']
   readonly quorum: Quorum
@@ -147,14 +149,13 @@ export class BrokerComponents implements AsyncDisposable {
     this.pacer = new Pacer({ clock: env.clock, isUrgent: () => this.disk.isFull })
     const [context, all] = [this.#wiringContext(env, broker), this.#all]
     this.accessControl = createAccessControl(context)
-    const decoyKey = newDecoyKey(env.secrets)
     this.stores = all.use(stores)
     this.disk = all.use(createDiskMonitor(context, stores))
     this.incarnationId = uuidFrom(env.random.fork('incarnation'))
     this.listeners = createListeners(context)
     this.fetchSessions = createFetchSessions(context)
     const peers = all.use(createPeerChannels(context))
-    const send = brokerSender(context, peers)
+    const [send, decoyKey] = [brokerSender(context, peers), newDecoyKey(env.secrets)]
     const producer = createInternalProducer(context, send)
     this.controllerChannel = createControllerChannel(context, peers)
     const { disk, incarnationId, listeners, controllerChannel } = this
@@ -180,6 +181,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.schedules = all.use(schedules)
     this.jobStores = all.use(jobStores)
     this.purges = all.use(createPurges(context, this, send))
+    this.retentionHolds = new RetentionHolds({ clock: env.clock, image: context.image, send })
     this.startGate = createStartGate(context)
     this.#pendingMetadata = createPendingMetadata(context)
     this.readiness = new AutopilotReadiness(options.brokerId, this.partitions)

@@ -9,9 +9,9 @@ import type { BrokerOptions } from './broker-options.ts'
 export function healthNotices(
   { brokerId, notices }: Pick<BrokerOptions, 'brokerId' | 'notices'>,
   image: MetadataImage,
-  disk: Pick<DiskMonitor, 'notices'>,
+  { disk, retentionHolds }: Record<'disk' | 'retentionHolds', Pick<DiskMonitor, 'notices'>>,
 ): CodedNotice[] {
-  const own = [...(notices?.() ?? []), ...disk.notices].map(each => ({
+  const own = [...(notices?.() ?? []), ...disk.notices, ...retentionHolds.notices].map(each => ({
     ...each,
     message: `broker ${brokerId}: ${each.message}`,
   }))

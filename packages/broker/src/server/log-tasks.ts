@@ -12,7 +12,7 @@ import type { PartitionManager } from '../partition/partition-manager.ts'
 import type { ProducerMemory } from '../partition/producer-memory.ts'
 import { Scrub } from '../partition/scrub.ts'
 import { RegroupTask } from '../retention/regroup-task.ts'
-import { Retention } from '../retention/retention-task.ts'
+import { type NeededFrom, Retention } from '../retention/retention-task.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import { ReclaimTask } from '../storage/segments/reclaim-task.ts'
 import type { SegmentStore } from '../storage/segments/segment-store.ts'
@@ -28,6 +28,7 @@ export interface LogTasksOptions {
   /** This broker's current configs. */
   readonly layers: () => BrokerLayers
   readonly producerMemory: ProducerMemory
+  readonly neededFrom: NeededFrom
   /** The size of compaction's map of keys, unless log.cleaner.dedupe.buffer.size is set. */
   readonly compactionKeyBytes: number
   /** Does the CPU work of log compaction. By default that work runs on the event loop. */
@@ -41,7 +42,7 @@ const fullCheckIntervalMs = 10_000
 /** Starts all tasks. Disposing of the result stops them. */
 export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
   const { layers, store, disk, random, cleaner = inlineCleaner, ...rest } = options
-  const { producerMemory, compactionKeyBytes, ...common } = rest
+  const { producerMemory, neededFrom, compactionKeyBytes, ...common } = rest
   const text = (name: string): string => brokerValue(name, layers()) ?? ''
   const number = (name: string): number => numberOf(text(name))
   const checkIntervalMs = (): number => {
@@ -61,7 +62,15 @@ export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
   const tasks = new AsyncDisposableStack()
   tasks.use(Scrub.start(common))
   const producerExpirationMs = (): number => number('producer.id.expiration.ms')
-  tasks.use(Retention.start({ ...common, checkIntervalMs, producerExpirationMs, producerMemory }))
+  tasks.use(
+    Retention.start({
+      ...common,
+      checkIntervalMs,
+      producerExpirationMs,
+      producerMemory,
+      neededFrom,
+    }),
+  )
   tasks.use(ReclaimTask.start({ ...common, random, store, availableBytes }))
   tasks.use(CompactionTask.start({ ...common, cleaner, settings }))
   const isEnabled = (): boolean => isTrue(text('klamm.regroup.enable'))

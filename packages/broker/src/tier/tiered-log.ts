@@ -15,6 +15,7 @@ import { History } from '../backup/history.ts'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { RemoteBlock, RemoteLog } from '../partition/remote-log.ts'
+import type { RetentionLimits } from '../retention/core/retention-policy.ts'
 import type { BlockCache } from './block-cache.ts'
 import { ExtentTree } from './extent-tree.ts'
 import { isTierFailure, TierReader } from './tier-reader.ts'
@@ -91,9 +92,9 @@ export class TieredLog implements RemoteLog {
    * The first offset that retention.ms and retention.bytes keep of the tier, in whole extents.
    * Rejects with ObjectStoreError or TierUnavailable.
    */
-  async retainedFrom(wallMs: number): Promise<number> {
-    const { startOffset, log, config } = this.partition
-    const { retentionMs, retentionBytes } = config
+  async retainedFrom(limits: RetentionLimits, wallMs: number): Promise<number> {
+    const { startOffset, log } = this.partition
+    const { retentionMs, retentionBytes } = limits
     const keptBytes = retentionBytes - log.sizeBytes
     const { tree, storedStart } = await this.#describe()
     return Math.max(

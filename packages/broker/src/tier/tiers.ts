@@ -8,7 +8,12 @@ import { pause } from '../background/pause.ts'
 import type { TierChange } from '../metadata/index.ts'
 import type { Completion, Partition } from '../partition/partition.ts'
 import type { RetentionLimits } from '../retention/core/retention-policy.ts'
-import { retainedFrom, retentionTimeMs } from '../retention/retention-task.ts'
+import {
+  type NeededFrom,
+  retainedFrom,
+  retentionTimeMs,
+  sizeLimit,
+} from '../retention/retention-task.ts'
 import { BlockCache } from './block-cache.ts'
 import { isTierFailure } from './tier-reader.ts'
 import { TierRequests, type TierRequestsOptions, TierUnavailable } from './tier-requests.ts'
@@ -27,6 +32,7 @@ export interface TiersOptions extends TierRequestsOptions {
   readonly uploadIntervalMs: number
   /** The current value of log.retention.check.interval.ms. */
   readonly checkIntervalMs: () => number
+  readonly neededFrom: NeededFrom
   readonly onFailure: (error: unknown) => void
 }
 
@@ -129,7 +135,19 @@ export class Tiers implements AsyncDisposable {
     for (;;) {
       await pause(clock, checkIntervalMs, signal)
       await this.#advanceAll('delete', signal, async log => {
-        const offset = await this.#expiredBefore(log, signal)
+        const { partition } = log
+        let offset = await this.#expiredBefore(log, partition.config, signal)
+        if (
+          log.isCurrent &&
+          offset > partition.startOffset &&
+          partition.config.isRetentionDefault
+        ) {
+          const needed = await this.#options.neededFrom(partition, offset, signal)
+          if (needed < offset && log.isCurrent) {
+            const bySize = await this.#expiredBefore(log, sizeLimit(partition.config), signal)
+            offset = Math.max(needed, bySize)
+          }
+        }
         const isNew = log.isCurrent && offset > log.partition.startOffset
         return isNew ? changeOf(log, offset, offset) : undefined
       })
@@ -151,8 +169,12 @@ export class Tiers implements AsyncDisposable {
     await requests.advance(kind, changes, signal).catch(ignoreUnavailable)
   }
 
-  /** The first offset that the topic's retention keeps, in the tier or else on disk. */
-  async #expiredBefore(log: TieredLog, signal: AbortSignal): Promise<number> {
+  /** The first offset that `limits` keep, in the tier or else on disk. */
+  async #expiredBefore(
+    log: TieredLog,
+    limits: RetentionLimits,
+    signal: AbortSignal,
+  ): Promise<number> {
     const { clock, warn } = this.#context
     const { partition } = log
     const { config, startOffset } = partition
@@ -161,17 +183,16 @@ export class Tiers implements AsyncDisposable {
     try {
       const inTier =
         startOffset < logStartOffset
-          ? await log.retainedFrom(retentionTimeMs(clock, partition))
+          ? await log.retainedFrom(limits, retentionTimeMs(clock, partition))
           : startOffset
       // A log has no gaps, so local records go only after the whole tier.
       const isTierGone = log.isCurrent && inTier >= tierEndOf(partition)
-      return (isTierGone ? await this.#localRetainedFrom(log, config, signal) : undefined) ?? inTier
+      return (isTierGone ? await this.#localRetainedFrom(log, limits, signal) : undefined) ?? inTier
     } catch (error) {
       if (!isTierFailure(error)) throw error
       if (log.isCurrent) warn(partition, error.message)
       // If the disk alone exceeds the size limit, the tier has expired. Its timestamps are unknown.
-      const limits = { retentionMs: -1, retentionBytes: config.retentionBytes }
-      return (await this.#localRetainedFrom(log, limits, signal)) ?? startOffset
+      return (await this.#localRetainedFrom(log, sizeLimit(limits), signal)) ?? startOffset
     }
   }
 

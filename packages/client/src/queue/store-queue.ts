@@ -1,5 +1,6 @@
 // The backend of a queue that is a job store. It puts together the other parts of this directory.
 
+import type { ResultPlace } from '@klamm/protocol/jobs'
 import { DeclaredSchedulers, type SchedulersToDeclare } from './adding/declared-schedulers.ts'
 import { JobAdder, type StoreReceipt } from './adding/job-adder.ts'
 import {
@@ -14,6 +15,7 @@ import type { JobReceipt, QueueParts, Wait } from './backend/backend.ts'
 import type { DeadLetterSource } from './backend/dead-letters.ts'
 import type { JobSelector } from './backend/selector.ts'
 import { CronRecords } from './cluster/schedule-topic.ts'
+import { hasCode } from './errors/errors.ts'
 import { EraseCall } from './finding/erasure/erase-call.ts'
 import { Erasure } from './finding/erasure/erasure.ts'
 import { JobControl } from './finding/job-control.ts'
@@ -111,7 +113,17 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
     return this.#waiter.wait(job, options)
   }
 
-  async storedResult(id: string): Promise<string | undefined> {
+  async storedResult(id: string, at: ResultPlace | undefined): Promise<string | undefined> {
+    try {
+      const [partition, number] = at ?? []
+      if (partition !== undefined && number !== undefined)
+        return (
+          (await this.#store.leaders.query(partition, { op: 'result', id, number })) ?? undefined
+        )
+    } catch (error) {
+      // During an upgrade, the partition may have gone back to a leader without that query.
+      if (!hasCode(error, 'INVALID_REQUEST')) throw error
+    }
     return (await this.reader.find(id, ['result']))?.job.result
   }
 

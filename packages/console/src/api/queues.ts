@@ -112,7 +112,7 @@ export interface QueueSettings {
   readonly priorities: boolean
   readonly partitions: number
   readonly replicationFactor: number
-  readonly deadLetterRetention: number
+  readonly deadLetterRetention?: number
   readonly retention?: number | undefined
   readonly concurrency?: number | false | undefined
   readonly groups?: Limits | undefined

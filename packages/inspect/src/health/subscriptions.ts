@@ -70,7 +70,7 @@ export function subscriptionFindings(facts: Facts, nowMs: number): Finding[] {
     const backlog = `${lag === undefined ? 'at least ' : ''}${counted(lag ?? minLag, 'event')}`
     add(
       'subscription_no_workers',
-      `no worker is connected, and it has a backlog of ${backlog}. Start its service before the topic's retention ends, or delete the subscription.`,
+      `no worker is connected, and it has a backlog of ${backlog}. Start its service, or delete the subscription.`,
     )
   }
   if (partitions?.length === 0) add('subscription_stopped', 'its topic does not exist.')

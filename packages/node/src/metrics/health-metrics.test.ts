@@ -38,6 +38,7 @@ const jobs = {
 const noticeCodes = [
   'recovery_gap',
   'disk_filling',
+  'subscription_keeps_events',
   'possible_copy',
   'certificate_expiring',
   'certificate_invalid',
@@ -72,7 +73,7 @@ const troubled = reportWith({
   jobStores: stuckReasons.map((reason, partition) => ({
     topic: 'private',
     partition,
-    jobs: { ...jobs, stuck: { reason, jobs: 1 } },
+    jobs: { ...jobs, keptResultBytes: 2 ** 30, stuck: { reason, jobs: 1 } },
   })),
 })
 const blocked = ['only 2 of 3 expected instances store data', 'broker 3 is not released'].map(

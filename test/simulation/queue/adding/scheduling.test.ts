@@ -130,11 +130,44 @@ test(
 )
 
 test(
+  'runs that cannot start follow the option missed, also in another partition than the scheduler',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('mail')
+    for (const missed of ['once', 'skip', 'all'] as const) {
+      for (const group of 'abc') {
+        const template = { name: `${missed} ${group}`, opts: { group } }
+        await queue.upsertJobScheduler(template.name, { every: 20_000, missed }, template)
+      }
+    }
+    await kafka.queue('mail', { partitions: 3 })
+    await world.clock.sleep(110_000)
+    const counts = new Map<string, number>()
+    for (const { name } of await listAll(queue)) counts.set(name, (counts.get(name) ?? 0) + 1)
+    const countsOf = (missed: string) => [...'abc'].map(group => counts.get(`${missed} ${group}`))
+    expect(['once', 'skip', 'all'].map(countsOf).join(' ')).toBe('1,1,1 1,1,1 5,5,5')
+  }),
+)
+
+test(
+  "with missed: 'all', at most 1,000 runs wait",
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('mail')
+    await queue.upsertJobScheduler('often', { every: 1_000, missed: 'all' })
+    await world.clock.sleep(1_010_000)
+    expect(await queue.getJobCounts()).toMatchObject({ waiting: 1_000 })
+  }),
+)
+
+test(
   'S8: a scheduler with overlap: skip adds one job while no worker runs',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     await queue.upsertJobScheduler('once', { every: 60_000, overlap: 'skip' })
-    await queue.upsertJobScheduler('each', { every: 60_000 }, { opts: { group: 'g', attempts: 2 } })
+    await queue.upsertJobScheduler(
+      'each',
+      { every: 60_000, missed: 'all' },
+      { opts: { group: 'g', attempts: 2 } },
+    )
     await world.clock.sleep(24 * 60_000)
     expect(await listAll(queue, { name: 'once' })).toHaveLength(1)
     const each = await listAll(queue, { name: 'each' })

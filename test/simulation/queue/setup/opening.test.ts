@@ -72,7 +72,6 @@ test(
       priorities: false,
       partitions: 1,
       replicationFactor: 1,
-      deadLetterRetention: 14 * 86_400_000,
     })
   }),
 )

@@ -363,7 +363,7 @@ test.each(['signal', 'cancel'] as const)(
     onStore(async (kafka, world) => {
       const queue = await kafka.queue('mail', { history: { age: 5_000 } })
       queue.worker(({ name }, { step }) => (name === 'first' ? step.waitForEvent('paid') : 0))
-      await queue.add('first', 1, { jobId: 'id', dedupFor: 1_000 })
+      await queue.add('first', 1, { jobId: 'id', dedupFor: 0 })
       await world.clock.sleep(2_000)
       expect((await queue.add('second', 2, { jobId: 'id', dedupFor: 1_000 })).duplicate).toBe(false)
       for (const ms of [1_000, 10_000]) {

@@ -19,7 +19,7 @@ import { stateFor } from '../state/key-state.ts'
 import { continuingPrefix, kinds, waitingPrefix } from '../state/keys.ts'
 import { claimedOutputLength, restartOutput, writtenOutputOf } from '../state/output.ts'
 import { isDataLoaded, rawPayloadOf } from '../state/payloads.ts'
-import { allowedStarts, countStart, nextFreeMs, uncountStart } from '../state/rate-window.ts'
+import { allowedStarts, countStart, nextStartMs, uncountStart } from '../state/rate-window.ts'
 import { holdJob, moveJob, unlistAsSkipped } from '../state/states.ts'
 import { countClaim } from '../state/statistics.ts'
 import { stepsOf } from '../state/step-rows.ts'
@@ -82,7 +82,7 @@ export function hasClaimable(
 ): boolean {
   if (store.meta.counts.waiting === 0) return false
   const heldBy = queueHeldBy(store)
-  if (heldBy === 'rate') dueAt(store, nextFreeMs(store.meta.starts, store.rules.rate) ?? 0)
+  if (heldBy === 'rate') dueAt(store, nextStartMs(store.meta.starts, store.rules.rate, store.nowMs))
   else if (heldBy !== undefined) return false
   return (
     rowUpTo(store, heldBy === 'rate' ? kinds.continuingTurn : kinds.turn, version, '', reader) !==

@@ -6,20 +6,21 @@ import type { Links } from '../state/arrival.ts'
 import { findDependent, nameDependent } from '../state/ids.ts'
 import { type Ending, extrasOf, isFinal, type Job, saveJob, writeDetail } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
-import { deadLetters, hasGot, outboxTargets, post } from '../state/outbox.ts'
+import { deadLetters, hasGot, outboxTargets, post, smallResultLength } from '../state/outbox.ts'
 import { lengthChanged, moveJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { setTimer } from '../state/timers.ts'
 import { waitersOf } from '../state/waiter-rows.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { dependentsOf, killJob } from './endings.ts'
+import { freeResult } from './kept-results.ts'
 
 /**
  * How long the end of a dependency is kept for a job that is not here. The job may have been
  * removed, or may still be in the outbox of a partition that is offline.
  */
 const earlyEndingMs = 14 * 86_400_000
-/** A job takes copies of results up to this length. Deleting it reads all its rows at once. */
+/** A job copies large results up to this length. Deleting it reads all its rows at once. */
 const maxDependentLength = 16 * 1024 * 1024
 
 /** For a new job that is not listed yet. */
@@ -63,13 +64,19 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
   if (before === undefined) return
   const { topic, partition } = before
   const { length } = job
-  const fits = ending.result === undefined || length + ending.result.length <= maxDependentLength
-  const { deleted, ...end } = ending
+  const resultLength = ending.result?.length ?? 0
+  const fits = resultLength <= smallResultLength || length + resultLength <= maxDependentLength
+  const { deleted, resultAt, ...end } = ending
   const whole = { ...end, isDeleted: deleted && true }
   const copy = fits ? whole : { state: ending.state, isResultOmitted: true }
-  writeDetail(rows, job, key, { ref, topic, partition, id: before.id, ...copy })
-  lengthChanged(store, job, length)
+  const link = { ref, topic, partition, id: before.id }
   const extras = extrasOf(job)
+  const reads = resultAt !== undefined && copy.isResultOmitted && job.state !== 'completed'
+  if (reads) extras.readsResults = true
+  else freeResult(store, id, { ...link, resultAt })
+  const place = copy.isResultOmitted ? resultAt : undefined
+  writeDetail(rows, job, key, { ...link, ...copy, resultAt: place })
+  lengthChanged(store, job, length)
   if (job.state !== 'blocked') saveJob(store, job)
   else if (ending.state !== 'completed' && extras.runsAfterFailure !== true) {
     const reason = ending.error === undefined ? '' : `: ${ending.error}`

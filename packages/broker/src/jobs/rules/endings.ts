@@ -22,13 +22,15 @@ import {
 import { detailKey } from '../state/keys.ts'
 import { type DeadLetter, deadLetters, post, postEnding } from '../state/outbox.ts'
 import { deleteOutput } from '../state/output.ts'
-import { deletePayloadAndResult, resultOf, writeResult } from '../state/payloads.ts'
+import { deletePayload, resultOf, writeResult } from '../state/payloads.ts'
+import { deleteUnreadResult } from '../state/result-readers.ts'
 import { endStepHold, listAsSkipped, moveJob, unlistJob } from '../state/states.ts'
 import { countEvent } from '../state/statistics.ts'
 import type { Store } from '../state/store.ts'
 import { type Death, type DeferredEnd, isUndoing, pendingUndos } from '../state/undo-rows.ts'
 import { deleteWaiters, postToWaiters, waitersOf } from '../state/waiter-rows.ts'
 import { quoted } from '../table/core/key-parts.ts'
+import { freeResults } from './kept-results.ts'
 
 export interface JobError {
   readonly error: string
@@ -57,6 +59,7 @@ export function completeJob(
   if (result !== undefined) writeResult(store, job, result)
   if (error !== undefined) setError(store, job, { error })
   else if (job.extras !== undefined) deleteDetail(rows, job, detailKey(job.number, 'error'))
+  freeResults(store, job)
   countEvent(store, job, 'completed')
   moveJob(store, job, 'completed')
   report(store, job, { state: 'completed', result, error })
@@ -185,7 +188,9 @@ export function deleteJob(store: Store, job: Job, isReplaced = false): void {
   unlistJob(store, job)
   forgetName(store, job)
   deleteJobRow(rows, job)
-  deletePayloadAndResult(store, job)
+  deletePayload(store, job.number)
+  if (state === 'completed') deleteUnreadResult(store, job)
+  freeResults(store, job)
   deleteDetails(rows, job)
   deleteOutput(store, job)
 }
@@ -215,7 +220,7 @@ function report(store: Store, job: Job, ending: Ending, tellsWatchers = true): v
   if (tellsWatchers) store.otherTopics.ended(store, job, ending)
   if (extras?.waiters !== undefined) postToWaiters(store, job, ending)
   if (extras?.flow === undefined && extras?.parent === undefined) return
-  postEnding(store, id, { ...extras, dependents: dependentsOf(store, job) }, ending)
+  postEnding(store, id, { ...extras, dependents: dependentsOf(store, job) }, ending, job)
 }
 
 /** Unblocks the debounced job behind one that has ended. Returns what watchers are told. */

@@ -13,6 +13,7 @@ import { kinds } from '../state/keys.ts'
 import { demandReclaim, saveMeta } from '../state/meta.ts'
 import { hasGot, messagesFor, outboxTargets, postToOtherPartitions } from '../state/outbox.ts'
 import { keyAndHeadersOf } from '../state/payloads.ts'
+import { deleteReader, type ResultReader } from '../state/result-readers.ts'
 import { hasTime, type Store } from '../state/store.ts'
 import { clearTimer } from '../state/timers.ts'
 import { after, digitCount, digits, end, numberAt, quoted } from '../table/core/key-parts.ts'
@@ -44,6 +45,7 @@ export function eraseJobs(store: Store, given: EraseRequest): EraseProgress {
     return { count: 0, cursor, waitsFor: 'produced records to become jobs' }
   }
   const lastCursor = (): string => kinds.outbox + digits(store.meta.message)
+  const afterReaders = (): string => (by === 'id' ? kinds.timer : lastCursor())
   if (cursor[0] === kinds.scheduler) {
     const next = scanRows(store, cursor, (_, text) => {
       const { id, rules } = (JSON.parse(text) as Scheduler).definition
@@ -66,7 +68,15 @@ export function eraseJobs(store: Store, given: EraseRequest): EraseProgress {
     for (const value of values) (by === 'id' ? forgetId : forgetGroup)(store, value)
     eraseLastError(store)
     saveMeta(store)
-    return { count, cursor: by === 'id' ? kinds.timer : lastCursor() }
+    return { count, cursor: store.rows.first(kinds.reader) ? kinds.reader : afterReaders() }
+  }
+  if (cursor[0] === kinds.reader) {
+    // A result goes with its last reader, also if its job has left the history before.
+    const next = scanRows(store, cursor, (key, text) => {
+      const [id, group] = (JSON.parse(text) as ResultReader).of
+      if (values.has(by === 'id' ? id : group)) deleteReader(store, key)
+    })
+    return { count: 0, cursor: next ?? afterReaders() }
   }
   if (cursor[0] === kinds.timer) {
     // The reservation of a job that was deleted earlier has a timer, whose value has the id.

@@ -18,6 +18,7 @@ import { failDeadlocked, probe } from './deadlocks.ts'
 import { dependencyEnded, dependencyRetried } from './dependencies.ts'
 import { cancelCopied, dropSignals, signalCopied } from './kept-changes.ts'
 import { removedElsewhere } from './kept-removals.ts'
+import { resultAsked, resultFreed } from './kept-results.ts'
 import { idTakenElsewhere, replaceEarlier } from './reused-ids.ts'
 import { schedulerPlaced, tickArrived } from './schedulers.ts'
 import { waitForExisting } from './waiters.ts'
@@ -49,6 +50,7 @@ export function bounce(store: Store, topic: string, text: string): void {
   const message = JSON.parse(text) as Message
   if (message.kind === 'bullmq') store.kind.bounce(store, message.message)
   if (message.kind === 'resumeChild') post(store, message.parent, { ...message, kind: 'reinvoke' })
+  if (message.kind === 'resultAsked') resultFreed(store, message)
   if (message.kind !== 'job') return
   const error = `the queue with the topic ${topic} does not exist, or is not a job store`
   postEnding(store, message.job.id, message.links, { state: 'dead', error, deleted: 'now' })
@@ -67,6 +69,8 @@ function apply(store: Store, text: string): void {
   else if (message.kind === 'probe') probe(store, message)
   else if (message.kind === 'deadlock') failDeadlocked(store, message)
   else if (message.kind === 'retried') dependencyRetried(store, message.id, message.ref)
+  else if (message.kind === 'resultAsked') resultAsked(store, message)
+  else if (message.kind === 'resultFreed') resultFreed(store, message)
   else if (message.kind === 'produced') addProduced(store, ownLog, message.produced)
   else if (message.kind === 'scheduler') schedulerPlaced(store, message)
   else if (message.kind === 'tick') tickArrived(store, message)

@@ -164,6 +164,17 @@ export function missPeriods(store: Store, own: Subscription): void {
   }
 }
 
+/** See `SubscriptionSummary.neededFrom`. */
+export function neededOffsets(store: Store, own: Subscription): number[] {
+  const offsets = [...own.offsets]
+  for (const { ranges, mayBeKnown } of periodsOf(store)) {
+    // A subscriber that cannot declare its names may ignore those events on purpose.
+    for (const { partition, from, to } of mayBeKnown ? [] : ranges)
+      if (from < to) offsets[partition] = Math.min(offsets[partition] ?? from, from)
+  }
+  return offsets
+}
+
 /** `starts` has the first offset of each partition's log, where that is known. */
 export function expiringPeriods(store: Store, starts: readonly number[]): Period[] {
   return periodsOf(store).filter(({ ranges, isClosed, recount, mayBeKnown }) => {

@@ -37,11 +37,13 @@ import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { agreesOnState, queueHeldBy } from './claiming.ts'
 import { heldAfterCrash } from './crash-holds.ts'
+import { deadLength } from './dead-size.ts'
 import { declarationsOf, describeSchedulers } from './declared-schedulers.ts'
 import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { describeMessages } from './erasing.ts'
 import { isKeptIn } from './kept-copies.ts'
+import { findResult } from './kept-results.ts'
 import { retryingJobs } from './last-error.ts'
 import { claimedJob } from './outcomes.ts'
 import { readOutputs } from './output.ts'
@@ -101,9 +103,17 @@ const answerers: {
   migrated: store => store.otherTopics.migration.isMigrated(store),
   count: countJobs,
   dependencies(store, query) {
-    const job = findDependent(store, query.id)
-    return job ? pageOf<JobDependency>(store, detailKey(job.number, 'dependency'), query) : noItems
+    const { id, number } = query
+    // A job with a chosen id is a dependent under its alias.
+    const job =
+      number === undefined
+        ? (findDependent(store, id) ?? currentJob(store, id))
+        : readJob(store, number)
+    if (job?.id !== id) return noItems
+    const page = pageOf<JobDependency>(store, detailKey(job.number, 'dependency'), query)
+    return { ...page, runsAfterFailure: job.extras?.runsAfterFailure }
   },
+  result: (store, { id, number }) => findResult(store, id, number),
   steps(store, { claim, after: order }) {
     const job = claimedJob(store, claim)
     return job ? (stepsOf(store, job) ?? []).filter(step => (step.order ?? 0) > order) : null
@@ -143,6 +153,8 @@ export function judgedSummaryOf(store: Store): StoreSummary {
     unhandled: unhandledJobs(store),
     held: heldJobs(store),
     heldAfterCrash: heldAfterCrash(store),
+    deadBytes: deadLength(store),
+    keptResultBytes: store.meta.keptResultsLength,
   }
 }
 

@@ -2,7 +2,7 @@
 // asks for it (invariant STEP-21).
 
 import type { JobRefusal } from '@klamm/protocol/jobs'
-import { findJob } from '../state/ids.ts'
+import { findJob, reserveAgain } from '../state/ids.ts'
 import { isFinal, type Job, saveJob } from '../state/job.ts'
 import { deleteResult } from '../state/payloads.ts'
 import { endStepHold, listAsEarlier, listJob, unlistJob } from '../state/states.ts'
@@ -105,6 +105,7 @@ function requeue(store: Store, job: Job, sequence: number, state: 'waiting' | 'b
   listJob(store, job)
   reportRetry(store, job)
   if (hasLostId(store, job)) listAsEarlier(store, job)
+  else reserveAgain(store, job)
   return true
 }
 

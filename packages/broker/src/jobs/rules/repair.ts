@@ -12,6 +12,7 @@ import { restoreState } from '../state/key-state.ts'
 import { detailKey, type details, kinds } from '../state/keys.ts'
 import { noCounts, saveMeta } from '../state/meta.ts'
 import { isWhole, recountPayload } from '../state/payloads.ts'
+import { countKeptResult, firstReader } from '../state/result-readers.ts'
 import { listJob } from '../state/states.ts'
 import { restartStatistics } from '../state/statistics.ts'
 import { commitLength, type Group, type Store } from '../state/store.ts'
@@ -56,7 +57,7 @@ export function startRepair(store: Store, builtFrom: number): void {
   const { meta } = store
   Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
   Object.assign(meta, { historyLength: 0, keptLength: 0, relog: undefined, repair: passes.clear })
-  meta.referencedBytes = undefined
+  meta.referencedBytes = meta.keptResultsLength = undefined
   Object.assign(meta, {
     retryingSteps: undefined,
     states: undefined,
@@ -97,11 +98,18 @@ function clear(store: Store, [key, value]: Row): void {
     row !== undefined && isWhole(row, store.meta.completeFrom)
   if (derived.includes(kind)) rows.delete(key)
   else if (kind === kinds.job && !(hasPayload() && hasDetails(store, key))) rows.delete(key)
+  else if (isKeptResult(store, key)) countKeptResult(store, numberAt(key), 1)
   else if (owned.includes(kind) && rowOf(kinds.job) === undefined) rows.delete(key)
   else if (kind === kinds.group) {
     const { name, rules } = JSON.parse(value) as Group
     Object.assign(openGroup(store, name), newGroup(name), { rules, ...noPlaces })
   }
+}
+
+function isKeptResult(store: Store, key: string): boolean {
+  if (key[0] !== kinds.result || store.rows.get(kinds.job + key.slice(1)) !== undefined)
+    return false
+  return firstReader(store, numberAt(key)) !== undefined
 }
 
 /** The rows of a job are logged again one by one, in the order in which they were written. */
@@ -122,7 +130,7 @@ function rebuild(store: Store, [key, value]: Row): void {
   else if (key.startsWith(kinds.bullmqScheduler)) meta.schedulers += 1
   else if (key[0] === kinds.fact) countFact(store, key, 1)
   else if (key[0] === kinds.keyState) restoreState(store, key, value)
-  else if (key[0] === kinds.session) setTimer(store, store.nowMs, key)
+  else if (key[0] === kinds.session || key[0] === kinds.reader) setTimer(store, store.nowMs, key)
   else if (key[0] === kinds.scheduler) {
     meta.schedulers += 1
     setTimer(store, (JSON.parse(value) as Scheduler).tick.tickMs, key)

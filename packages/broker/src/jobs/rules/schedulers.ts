@@ -22,6 +22,7 @@ import { quoted } from '../table/core/key-parts.ts'
 import { sizeRefusal } from './adding.ts'
 import { admit } from './admission.ts'
 import { inheritCrash } from './crash-holds.ts'
+import { makesRoomForRun, watchRun } from './missed-runs.ts'
 
 /** Stored as JSON. */
 export interface Scheduler {
@@ -31,7 +32,7 @@ export interface Scheduler {
   readonly tick: PendingTick
   /** When `tick` was computed. If that is in the future, the clock was ahead. */
   readonly writtenMs: number
-  /** The number of the last job that it has added, for `skipsOverlap`; 0 before the first. */
+  /** The number of the last job that it has added; 0 before the first. */
   readonly job: number
   /** Set if a definition declares it. */
   readonly isDeclared?: true | undefined
@@ -169,6 +170,7 @@ export function removeScheduler(store: Store, id: string): boolean {
   const key = kinds.scheduler + quoted(id)
   const scheduler = store.rows.read<Scheduler>(key)
   deleteFact(store, 'tick', id)
+  deleteFact(store, 'backlog', id)
   deleteFact(store, 'undeclared', id)
   if (scheduler === undefined) return false
   clearTimer(store, Math.min(scheduler.tick.tickMs, never), key)
@@ -183,7 +185,7 @@ export function runScheduler(store: Store, key: string): void {
   const scheduler = rows.read<Scheduler>(key)
   if (scheduler === undefined || scheduler.tick.tickMs > nowMs) return
   const { definition, tick } = scheduler
-  const { id, missed, skipsOverlap } = definition
+  const { id, missed } = definition
   const tickAfter = store.ticksOf(definition)
   if (typeof tickAfter === 'string') {
     setTimer(store, nowMs + unreadableRetryMs, key)
@@ -191,7 +193,7 @@ export function runScheduler(store: Store, key: string): void {
   }
   const { isEnqueued, next } = decideTick({ ...tick, policy: missed }, nowMs, tickAfter)
   const adds = isEnqueued && readFact(store, 'override', id) === undefined
-  const job = adds ? addJob(store, scheduler, `${id}:${tick.tickMs}`, skipsOverlap) : scheduler.job
+  const job = adds ? addJob(store, scheduler, `${id}:${tick.tickMs}`, definition) : scheduler.job
   if (next === undefined) removeScheduler(store, id)
   else save(store, key, { ...scheduler, tick: next, writtenMs: nowMs, job })
 }
@@ -202,37 +204,53 @@ export function runSchedulerNow(store: Store, id: string, jobId: string): boolea
   if (scheduler === undefined) return false
   // The next tick must still wait for an unfinished job.
   const isBusy = overlaps(store, scheduler.job, scheduler.definition)
-  const job = addJob(store, scheduler, jobId, false)
+  const job = addJob(store, scheduler, jobId, {})
   if (!isBusy) store.rows.write(kinds.scheduler + quoted(id), { ...scheduler, job })
   return true
 }
+
+/** What may keep a tick from adding its job. */
+type TickRules = Partial<Pick<Message & { kind: 'tick' }, 'skipsOverlap' | 'missed'>>
 
 /** Returns the new value of `Scheduler.job`. */
 function addJob(
   store: Store,
   { definition, job }: Scheduler,
   jobId: string,
-  skipsOverlap: boolean | undefined,
+  { skipsOverlap, missed }: TickRules,
 ): number {
   const { id, name, data, headers, rules } = definition
-  if (skipsOverlap && overlaps(store, job, definition)) return job
   const added = { id: jobId, name, data, headers, rules }
+  const tick = { kind: 'tick', scheduler: id, job: added, skipsOverlap, missed } as const
   // Its group is elsewhere if a definition declares it, or if partitions were added.
   const other = otherPartitionOf(store, rules)
   if (other !== undefined) {
-    post(store, other, { kind: 'tick', scheduler: id, job: added, skipsOverlap })
+    if (!(skipsOverlap && overlaps(store, job, added))) post(store, other, tick)
     return job
   }
-  if (!admit(store, { job: added, placedBy: 'sender' })) return job
+  if (!admitTick(store, tick, job)) return job
   inheritCrash(store, job, store.meta.job)
   return store.meta.job
 }
 
-export function tickArrived(store: Store, message: Message & { kind: 'tick' }): void {
-  const { scheduler: id, job, skipsOverlap } = message
-  if (skipsOverlap && overlaps(store, readFact(store, 'tick', id) ?? 0, job)) return
-  admit(store, { job, placedBy: 'sender' })
-  if (skipsOverlap) writeFact(store, 'tick', id, store.meta.job, store.nowMs + lastTickMs)
+export function tickArrived(store: Store, tick: Message & { kind: 'tick' }): void {
+  const { scheduler: id, skipsOverlap, missed } = tick
+  if (admitTick(store, tick, readFact(store, 'tick', id) ?? 0) && (skipsOverlap || missed))
+    writeFact(store, 'tick', id, store.meta.job, store.nowMs + lastTickMs)
+}
+
+/** Returns true if it has added the job. `last` is the number of the scheduler's last one. */
+function admitTick(store: Store, tick: Message & { kind: 'tick' }, last: number): boolean {
+  const { scheduler: id, job, skipsOverlap, missed } = tick
+  const before = readJob(store, last)
+  const isStranded = before !== undefined && lacksWorkerBeside(store, before, job)
+  // With `skipsOverlap`, only `skip` can make a difference: it may delete the last job.
+  const applies = missed !== undefined && !isStranded && (!skipsOverlap || missed === 'skip')
+  if (applies && !makesRoomForRun(store, id, missed, before)) return false
+  if (skipsOverlap && overlaps(store, last, job)) return false
+  if (!admit(store, { job, placedBy: 'sender' })) return false
+  if (missed !== undefined) watchRun(store, missed, store.meta.job)
+  return true
 }
 
 function overlaps(store: Store, number: number, next: Pick<NewJob, 'name' | 'rules'>): boolean {

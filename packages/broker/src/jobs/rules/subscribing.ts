@@ -18,7 +18,7 @@ import { seek } from '../state/subscription.ts'
 import { newJob } from './adding.ts'
 import { hasClaimable, queueHeldBy } from './claiming.ts'
 import { killJob } from './endings.ts'
-import { clipPeriods, dueNames, PassingOver, passedOverOf } from './passing-over.ts'
+import { clipPeriods, dueNames, neededOffsets, PassingOver, passedOverOf } from './passing-over.ts'
 import {
   addBuild,
   amendBuild,
@@ -236,6 +236,7 @@ export function subscriptionSummary(store: Store, own: Subscription): Subscripti
     topicId: own.topicId,
     generation: own.generation,
     offsets: [...own.offsets],
+    neededFrom: neededOffsets(store, own),
     unfinished: [...own.unfinished],
     events: current.every(({ events }) => events) ? [...names].sort() : undefined,
     missed: own.missed,

@@ -22,6 +22,8 @@ import { retryHold } from './declining.ts'
 import { expireEarlyEnding } from './dependencies.ts'
 import { receiveOwn } from './inbox.ts'
 import { copyKept } from './kept-copies.ts'
+import { askReader } from './kept-results.ts'
+import { skipIfStalled } from './missed-runs.ts'
 import { forgetRelated } from './related-jobs.ts'
 import { correctScheduler, runScheduler, type Scheduler } from './schedulers.ts'
 import { expireSession } from './sessions.ts'
@@ -112,6 +114,7 @@ function runTimer(store: Store, timer: string, value: string): void {
   else if (key[0] === kinds.session) expireSession(store, key)
   else if (key[0] === kinds.scheduler) runScheduler(store, key)
   else if (key[0] === kinds.early) expireEarlyEnding(store, key)
+  else if (key[0] === kinds.reader) askReader(store, key)
   else if (key[0] === kinds.related) forgetRelated(store, { keys: [key] })
   else if (key[0] === kinds.fact) expireFact(store, key)
   else if (key[0] === kinds.group) wakeGroup(store, key)
@@ -125,6 +128,8 @@ function runTimer(store: Store, timer: string, value: string): void {
       lookForDeadlock(store, job)
     } else if (job !== undefined && isSuccessor(job)) checkSuccessor(store, job)
     else if (job !== undefined && holdRetryAt(job) <= store.nowMs) retryHold(store, job)
+    else if (job !== undefined && (job.extras?.skipsAt ?? never) <= store.nowMs)
+      skipIfStalled(store, job)
   } else store.kind.runTimer(store, key)
 }
 

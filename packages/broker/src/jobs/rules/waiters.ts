@@ -23,7 +23,9 @@ export function waitForExisting(store: Store, id: string, links: Links): void {
   }
   if (isFinal(job.state)) {
     const { result, error } = eventOf(store, job)
-    postEnding(store, id, links, { state: job.state, result, error })
+    const isKept = postEnding(store, id, links, { state: job.state, result, error }, job)
+    // Only the deletion of a job with extras looks for readers.
+    if (isKept) saveJob(store, { ...job, extras: job.extras ?? {} })
   }
   // A dead or cancelled job may be retried, and then ends again.
   if (job.state === 'completed') return

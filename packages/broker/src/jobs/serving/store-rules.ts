@@ -1,21 +1,21 @@
 // Reads the settings of a store from the configs of its topic, group and dead letter topic.
 
-import { declaredConfig, parseSettingsHead } from '@klamm/protocol/declarations'
+import { deadLetterMs, declaredConfig, parseSettingsHead } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
-import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
-import { type BrokerLayers, topicValue } from '../../config/effective.ts'
+import type { BrokerLayers } from '../../config/effective.ts'
 import { groupConfigs } from '../../config/group-configs.ts'
 import { shareGroupConfig } from '../../config/share-group-config.ts'
-import { hasDefaultRetention, isTrue, numberOf } from '../../config/topic-config.ts'
+import { isTrue, numberOf } from '../../config/topic-config.ts'
 import { type TickAfter, ticksOf } from '../../cron/cron.ts'
 import { cloneIdOf } from '../../metadata/image/cloned.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { never } from '../state/job.ts'
+import { type Rate, rateInTurns } from '../state/rate-window.ts'
 import type { SourceTopic, StoreRules } from '../state/store.ts'
 
-/** `hasSkippedTime` turns off the retentions that have their defaults; see `Clock.skippedMs`. */
+/** `hasSkippedTime` turns off the default age of the history; see `Clock.skippedMs`. */
 export function storeRules(
   { config, topicId, topicName, partitionIndex }: Partition,
   image: MetadataImage,
@@ -29,17 +29,11 @@ export function storeRules(
   const count = image.topics.byId(topicId)?.partitions.length ?? 1
   const part = (limit: number): number =>
     Math.floor(limit / count) + (partitionIndex < limit % count ? 1 : 0)
-  // With fewer starts than partitions, each partition gets one in a longer window.
-  const rateOf = ({ max, windowMs }: JobRate): JobRate =>
-    max >= count
-      ? { max: part(max), windowMs }
-      : { max: 1, windowMs: windowMs * Math.ceil(count / max) }
+  const rateOf = (rate: JobRate): Rate =>
+    rate.max >= count ? { ...rate, max: part(rate.max) } : rateInTurns(rate, partitionIndex, count)
   const [concurrency, groupMax] = [number('klamm.concurrency'), number('klamm.groups.rate.max')]
   const dead = image.topics.byName(group.deadLetterTopic ?? '')?.name
-  const ofDead = dead === undefined ? undefined : image.configs.of('topic', dead)
-  const retention = ofDead && topicValue('retention.ms', ofDead, layers)
-  const deadMs = retention ? numberOf(retention) : defaultDeadLetterRetentionMs
-  const keepsDead = hasSkippedTime && (!ofDead || hasDefaultRetention(ofDead, layers))
+  const retention = dead && image.configs.of('topic', dead).get('retention.ms')
   const declared = parseSettingsHead(values.get(declaredConfig))
   return {
     attempts: group.deliveryLimit,
@@ -61,7 +55,7 @@ export function storeRules(
       jobs: part(number('klamm.history.jobs')),
       bytes: part(number('klamm.history.bytes')),
     },
-    deadMs: keepsDead || deadMs < 0 ? never : deadMs,
+    deadMs: Math.min(deadLetterMs(retention, values.get(declaredConfig)) ?? never, never),
     deadLetterTopic: dead,
     maxRecordBytes: config.maxMessageBytes,
     retention: { ms: config.retentionMs, bytes: config.retentionBytes },

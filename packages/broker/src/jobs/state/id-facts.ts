@@ -41,6 +41,8 @@ interface Facts {
   removed: readonly [addedAt: number, appendedBeforeMs: number]
   /** Under a scheduler's id: the number of the last job that it has sent from another partition. */
   tick: number
+  /** Under a scheduler's id: the first of a run of unstarted jobs, and their count. */
+  backlog: readonly [first: number, count: number]
   /** Under a scheduler's id: an operator has stopped it. Partition 0 and its own have it. */
   override: 'paused' | 'removed'
   /** Under a scheduler's id, in partition 0: it was sent to another partition. */

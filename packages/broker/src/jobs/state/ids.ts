@@ -10,8 +10,8 @@ import type { Store } from './store.ts'
 import { setTimer } from './timers.ts'
 
 /**
- * The id is reserved for `window` ms from `sinceMs`, or until the job has finished. A reservation
- * outlasts its job. The job number of a token is 0. `byInbox`: a record of `Q.later` made it.
+ * The id is reserved until the job has finished, and at least for `window` ms from `sinceMs`, which
+ * may outlast the job. The job number of a token is 0. `byInbox`: a record of `Q.later` made it.
  */
 type IdRow = [job: number, window?: number | 'finished', sinceMs?: number, byInbox?: true]
 
@@ -146,8 +146,15 @@ export function isReservedByJob(store: Store, id: string, corrects: boolean): bo
   if (window !== 'finished' && nowMs < sinceMs + window) return true
   const job = readJob(store, number)
   if (job === undefined || isFinal(job.state)) return false
-  // A delayed job keeps its id beyond the window, until it is due.
-  return window === 'finished' || !job.hasRecord
+  // Only a record of `Q.later` has a window of 0. It reserves its key until its job is due.
+  return window !== 0 || !job.hasRecord
+}
+
+/** For a job that is retried, and the latest with its id. Its cancellation has freed the id. */
+export function reserveAgain({ rows }: Store, job: Job): void {
+  const isFree = rows.read<IdRow>(keyOf(job.id))?.[1] === undefined
+  if (!isFree || job.reservedMs === 0 || job.extras?.hasYieldedId) return
+  rows.write(keyOf(job.id), [job.number, 'finished', job.addedAt] satisfies IdRow)
 }
 
 /** For a new job whose record in `Q.later` has the header `klamm.dedup`. */

@@ -4,7 +4,13 @@
 import { assert, present } from '@klamm/base'
 import type { StepHold } from '@klamm/protocol/job-holds'
 import type { OutputSpan } from '@klamm/protocol/job-output'
-import type { DescribedUndo, JobAddress, JobRules, JobState } from '@klamm/protocol/jobs'
+import type {
+  DescribedUndo,
+  JobAddress,
+  JobRules,
+  JobState,
+  ResultPlace,
+} from '@klamm/protocol/jobs'
 import { FieldReader, type Fields, jsonOf } from '../table/core/fields.ts'
 import { digits } from '../table/core/key-parts.ts'
 import type { Rows } from '../table/core/rows.ts'
@@ -93,6 +99,10 @@ export interface Extras {
   invalid?: { readonly at: number; readonly by: readonly number[] } | undefined
   /** The dependencies that the job still waits for; undefined if it has none. */
   pending?: number | undefined
+  /** Set while other rows keep results for it; see `result-readers.ts`. */
+  readsResults?: true | undefined
+  /** For the job of a scheduler with `missed: 'skip'`: when it is missed, unless it has started. */
+  skipsAt?: number | undefined
   /** Whether it runs although a dependency is dead or cancelled. */
   runsAfterFailure?: boolean | undefined
   /** The count and the length of its steps and signals, so that a limit needs no scan. */
@@ -229,6 +239,8 @@ export interface Ending {
   readonly result?: string | undefined
   /** The result was too large to copy. */
   readonly isResultOmitted?: boolean | undefined
+  /** The result stays there until the dependent frees it. */
+  readonly resultAt?: ResultPlace | undefined
   /** The job is gone: `now`, or `later` than the end that it has reported before. */
   readonly deleted?: 'now' | 'later' | undefined
   /** For the parent of a dead job; see `StepFailure.thrown`. */

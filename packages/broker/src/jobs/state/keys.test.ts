@@ -17,7 +17,7 @@ test('each kind of row has the key that it was released with', () => {
       C=declaration D=declined E=event F=subscribed
       Fh=everHandled Fp=period G=setAside H=statistics
       I=earlier K=skipped M=meta N=version O=output P=priority R=related
-      S=keyState T=continuingTurn
+      S=keyState T=continuingTurn V=reader
       W=continuing Y=held a=active b=blocked c=completed d=delayed e=timer
       f=dependent g=group h=scheduler i!=token i=id j=job k=cancelled l=fact m=outbox n=detail
       o=arrival p=payload q=shared r=result s=session t=turn u=suspended v=inbox
@@ -29,7 +29,7 @@ test('each kind of row has the key that it was released with', () => {
   )
   expect(listed(facts)).toEqual(
     words(
-      `c=cancelled d=undeclared e=earlier h=hold i=intent k=keptCancel l=scheduled
+      `b=backlog c=cancelled d=undeclared e=earlier h=hold i=intent k=keptCancel l=scheduled
       o=override p=placed r=retry s=keptSignals t=tick w=window x=removed`,
     ),
   )

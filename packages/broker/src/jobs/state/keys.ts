@@ -23,8 +23,12 @@ export const kinds = {
   // Owner: state/payloads.ts
   /** Job number. The job's data or its offset, with the key and headers of its record. */
   payload: 'p',
-  /** Job number. The result of a completed job. */
+  /** Job number. The result of a completed job. It outlasts the job while it has a `reader`. */
   result: 'r',
+
+  // Owner: state/result-readers.ts
+  /** Job number, its start, the id of a dependent, reference. `ResultReader`. */
+  reader: 'V',
 
   // Owner: state/output.ts
   /**
@@ -229,6 +233,7 @@ export const details = {
 
 /** Described in `id-facts.ts`. */
 export const facts = {
+  backlog: 'b',
   cancelled: 'c',
   undeclared: 'd',
   earlier: 'e',

@@ -43,6 +43,10 @@ export interface Meta {
   /** The size of the data in the log that rows refer to. Missing if there is none. */
   referencedBytes?: number | undefined
 
+  // Owner: state/result-readers.ts
+  /** The length of the results that have outlasted their jobs. Missing if there is none. */
+  keptResultsLength?: number | undefined
+
   // Owner: state/groups.ts
   /** The last `Group.turn`. */
   turn: number

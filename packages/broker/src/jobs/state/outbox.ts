@@ -2,14 +2,21 @@
 // of its cause, and deleted once its target has it. A target takes each message once, by its
 // sequence (invariant JOB-7).
 
-import type { Claim, JobAddress, NewJob, SchedulerDefinition } from '@klamm/protocol/jobs'
+import type {
+  Claim,
+  JobAddress,
+  NewJob,
+  ResultPlace,
+  SchedulerDefinition,
+} from '@klamm/protocol/jobs'
 import type { Failure } from '../../retry/core/failure.ts'
 import { digitCount, digits, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import type { ProducedJob } from './adapters.ts'
 import type { Arrival, Links } from './arrival.ts'
 import type { KeptSignal } from './id-facts.ts'
-import type { Ending, Parent } from './job.ts'
+import type { Ending, Job, Parent } from './job.ts'
 import { kinds } from './keys.ts'
+import { addReader } from './result-readers.ts'
 import type { Store } from './store.ts'
 
 export type Target = Omit<JobAddress, 'id'>
@@ -50,6 +57,8 @@ export type Message =
       readonly scheduler: string
       readonly job: NewJob
       readonly skipsOverlap: boolean | undefined
+      /** Missing for a run that an operator has asked for. */
+      readonly missed?: SchedulerDefinition['missed'] | undefined
     }
   /** A job that has come to another partition than that of its group or id. */
   | { readonly kind: 'arrival'; readonly arrival: Arrival }
@@ -69,6 +78,17 @@ export type Message =
   | { readonly kind: 'idTaken'; readonly id: string; readonly at: number }
   /** The dependency `ref` of the job `id` has ended. */
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }
+  /**
+   * Asks whether a dependent still needs a result, or reports that it does not. A broker before
+   * 0.10.0 takes every unknown kind for `dependency`, and ignores this for its last three fields.
+   */
+  | {
+      readonly kind: 'resultAsked' | 'resultFreed'
+      readonly reader: { at: ResultPlace; id: string; ref: string; from: Target }
+      readonly id: ''
+      readonly ref: ''
+      readonly end: { readonly state: 'completed'; readonly deleted: 'later' }
+    }
   /** The dependency `ref` of the job `id` has been retried, so it will end again. */
   | { readonly kind: 'retried'; readonly id: string; readonly ref: string }
   /** Cancels the job `id`, if this step has added it, and its own children. */
@@ -189,16 +209,32 @@ export function outboxTargets({ rows }: Store): Target[] {
 /** The length of all copies of a result for a job's dependents. */
 const maxCopiedLength = 1_500_000
 
-/** Tells the parent and the dependents of the job `id` that it has ended. */
-export function postEnding(store: Store, id: string, links: Links, ending: Ending): void {
+/** A dependent takes a copy of such a result, however many it has. */
+export const smallResultLength = 8 * 1024
+
+/**
+ * Tells the parent and the dependents of the job `id` that it has ended. `job` is needed for a
+ * result. Returns true if that now stays for dependents which may get no copy.
+ */
+export function postEnding(
+  store: Store,
+  id: string,
+  links: Links,
+  ending: Ending,
+  job?: Job,
+): boolean {
   const { parent, flow, dependents = [] } = links
   if (parent !== undefined) post(store, parent, { kind: 'child', parent, id, end: ending })
-  if (flow === undefined) return
+  if (flow === undefined) return false
   const fits = (ending.result?.length ?? 0) * dependents.length <= maxCopiedLength
   const copy: Ending = fits
     ? { ...ending, thrown: undefined, error: ending.error?.slice(0, 500) }
     : { state: ending.state, isResultOmitted: true }
-  for (const each of dependents) {
-    post(store, each, { kind: 'dependency', id: each.alias ?? each.id, ref: flow.ref, end: copy })
+  const mayOmit = copy.isResultOmitted || (copy.result?.length ?? 0) > smallResultLength
+  for (const { topic, partition, id: own, alias = own } of dependents) {
+    const link = { topic, partition, id: alias, ref: flow.ref }
+    const end = mayOmit && job ? { ...copy, resultAt: addReader(store, job, link) } : copy
+    post(store, link, { kind: 'dependency', id: alias, ref: flow.ref, end })
   }
+  return mayOmit && dependents.length > 0
 }

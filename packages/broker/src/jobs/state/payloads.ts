@@ -152,7 +152,11 @@ export function recountPayload(store: Store, row: string): void {
   countReferenced(store, referenceIn(row)?.dataLength ?? 0)
 }
 
-export function resultOf({ rows }: Store, { number }: Job): string | undefined {
+export function resultOf(store: Store, { number }: Job): string | undefined {
+  return resultAt(store, number)
+}
+
+export function resultAt({ rows }: Store, number: number): string | undefined {
   return rows.get(resultKey(number))?.slice(1)
 }
 
@@ -169,14 +173,13 @@ export function deleteResult({ rows }: Store, job: Job): void {
   rows.delete(resultKey(job.number))
 }
 
-/** For a job that is deleted. */
-export function deletePayloadAndResult(store: Store, { number, state }: Job): void {
-  deletePayload(store, number)
-  if (state === 'completed') store.rows.delete(resultKey(number))
+/** For a job that is deleted, or has been. */
+export function deleteResultAt({ rows }: Store, number: number): void {
+  rows.delete(resultKey(number))
 }
 
 /** Returns the length that the payload had. */
-function deletePayload(store: Store, number: number): number {
+export function deletePayload(store: Store, number: number): number {
   const { rows, unloggedPayloads } = store
   const key = payloadKey(number)
   const row = rows.get(key) ?? ''

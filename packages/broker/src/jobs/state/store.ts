@@ -8,7 +8,6 @@ import type {
   JobAddress,
   JobData,
   JobPayload,
-  JobRate,
   SchedulerDefinition,
 } from '@klamm/protocol/jobs'
 import type { BackoffConfig } from '../../config/share-group-config.ts'
@@ -19,7 +18,7 @@ import type { Instances } from './instances.ts'
 import type { Meta } from './meta.ts'
 import type { UnloggedPayload } from './payloads.ts'
 import type { Period } from './period.ts'
-import type { Starts } from './rate-window.ts'
+import type { Rate, Starts } from './rate-window.ts'
 import type { Statistics } from './statistics.ts'
 import { Watchers } from './watchers.ts'
 import { Workers } from './workers.ts'
@@ -40,12 +39,12 @@ export interface StoreRules {
   /** Whether jobs of a low priority get some of the turns. */
   readonly preventsStarvation: boolean
   readonly concurrency: number
-  readonly rate: JobRate | undefined
+  readonly rate: Rate | undefined
   /** The limits of each group that has none of its own. */
   readonly groups: GroupRules
   /** Completed and cancelled jobs are deleted beyond any of these. Here 0 keeps none. */
   readonly history: { readonly ms: number; readonly jobs: number; readonly bytes: number }
-  /** How long dead jobs are kept. */
+  /** How long dead jobs are kept; `never` unless somebody has chosen a time. */
   readonly deadMs: number
   readonly deadLetterTopic: string | undefined
   /** The topic's `max.message.bytes`. */

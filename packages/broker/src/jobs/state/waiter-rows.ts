@@ -38,7 +38,7 @@ export function postToWaiters(store: Store, job: Job, ending: Ending): void {
   const copy: Ending = fits
     ? { ...ending, error: ending.error?.slice(0, 500) }
     : { state: ending.state, isResultOmitted: true, error }
-  for (const links of waitersOf(store, job)) postEnding(store, job.id, links, copy)
+  for (const links of waitersOf(store, job)) postEnding(store, job.id, links, copy, job)
 }
 
 export function deleteWaiters({ rows }: Store, [list]: Waiters): void {

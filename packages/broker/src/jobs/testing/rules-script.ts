@@ -220,13 +220,13 @@ function bodyOf(command: ScriptCommand): Fields {
     return { job: jobOf(job), partitions, intent }
   }
   if (command.name === 'setScheduler' || command.name === 'placeScheduler') {
-    return { scheduler: { missed: 'skip', ...jobOf(fields) } }
+    return { scheduler: { missed: 'all', ...jobOf(fields) } }
   }
   if (lines.length === 0) return fields
   if (command.name === 'declareSchedulers') {
     return {
       ...fields,
-      schedulers: lines.map(line => ({ missed: 'skip', ...jobOf(fieldsOf(line)) })),
+      schedulers: lines.map(line => ({ missed: 'all', ...jobOf(fieldsOf(line)) })),
     }
   }
   const list = { flow: 'nodes', completed: 'enqueued' }[command.name] ?? 'waits'

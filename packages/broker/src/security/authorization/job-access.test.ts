@@ -77,7 +77,12 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
   ['counting', asking({ op: 'summary' }, { op: 'migrated' }), has => has.describe || has.read],
   [
     'a result',
-    asking({ op: 'watch' }, { op: 'find' }, { op: 'find', parts: ['result', 'progress'] }),
+    asking(
+      { op: 'watch' },
+      { op: 'result' },
+      { op: 'find' },
+      { op: 'find', parts: ['result', 'progress'] },
+    ),
     has => has.read || has.readEvents,
   ],
   [

@@ -157,6 +157,7 @@ export function mayQuery(access: Access, topic: string, query: JobQuery): boolea
   const isForResults =
     query.op === 'watch' ||
     query.op === 'output' ||
+    query.op === 'result' ||
     (query.op === 'find' && (query.parts ?? []).every(part => resultParts.includes(part)))
   return isForResults && access.may('read', 'topic', `${topic}.job-events`)
 }

@@ -77,6 +77,7 @@ export function createTiers(
     controller: () => later.quorum.controller,
     rounds: () => backups?.rounds,
     cacheBytes,
+    neededFrom: (...given) => later.retentionHolds.neededFrom(...given),
     buffers: env.buffers,
     onFirstUse: () => responses.giveUp(cacheBytes),
     uploadIntervalMs: resolvedSettings(options.backup).intervalMs,

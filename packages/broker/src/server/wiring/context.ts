@@ -5,6 +5,7 @@ import type { BrokerServices } from '../../apis/services.ts'
 import type { Pacer } from '../../background/pacer.ts'
 import type { BrokerLayers } from '../../config/effective.ts'
 import type { PeerMonitor } from '../../demotion/peer-monitor.ts'
+import type { RetentionHolds } from '../../jobs/retention-holds.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { MetadataPublisher } from '../../metadata/publisher.ts'
 import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
@@ -54,6 +55,7 @@ export interface WiringContext extends BrokerContext {
     readonly partitions: PartitionManager
     readonly jobStores: { readonly rewriteBytes: number }
     readonly disk: Pick<DiskMonitor, 'notices'>
+    readonly retentionHolds: RetentionHolds
     readonly quorum: Quorum
     readonly peerMonitor: Pick<PeerMonitor, 'receive' | 'observe'>
     readonly listeners: { closeClients(): Promise<void> }

@@ -226,7 +226,7 @@ function createServices(
     hasCaughtUp: () => hasCaughtUp({ brokerEpoch, image }),
     controller: quorum.controller,
     quorumStatus: () => quorum.status,
-    notices: () => healthNotices(options, image(), context.later.disk),
+    notices: () => healthNotices(options, image(), context.later),
     changeVoters: (change, signal) => quorum.changeVoters(change, signal),
     partitions: new PartitionLookup({
       image,

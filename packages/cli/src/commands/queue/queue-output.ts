@@ -182,7 +182,10 @@ function settingsFields(settings: QueueSettings, isStore: boolean) {
   const { backoff, limiter, concurrency, groups, history, retention, ...plain } = settings
   return {
     ...plain,
-    deadLetterRetention: `${settings.deadLetterRetention} ms`,
+    deadLetterRetention:
+      settings.deadLetterRetention === undefined
+        ? 'until removed'
+        : `${settings.deadLetterRetention} ms`,
     backoff: backoffText(backoff),
     limiter: limiterText(limiter),
     ...(isStore && {

@@ -53,7 +53,10 @@ export interface DefineTopicOptions<Events> {
   readonly defaultEvent?: (keyof NoInfer<Events> & string) | undefined
   /** The format of the records' values, such as a schema registry's serde. Default: JSON. */
   readonly serializer?: Serde<never, unknown> | undefined
-  /** How long events are kept. A definition never shortens it. Default: the cluster's, 7 days. */
+  /**
+   * How long events are kept, whether or not they were read. A definition never shortens it.
+   * Default: the cluster's; if that is not set, 7 days and until all subscriptions have read them.
+   */
   readonly retention?: Duration | 'forever' | undefined
   /** Applies when the topic is created. Default: the cluster's `num.partitions`. */
   readonly partitions?: number | undefined
@@ -141,7 +144,7 @@ export interface SubscribeOptions<Name = string>
    * operator's request. Default: true.
    */
   readonly deliverLate?: boolean | undefined
-  /** A dead letter holds up its key until it is redriven, removed or expires. Default: false. */
+  /** A dead letter holds up its key until it is redriven or removed. Default: false. */
   readonly deadLetterHoldsKey?: boolean | undefined
   /**
    * How long an event that a worker's schema rejects waits for a worker that accepts it. With

@@ -1,18 +1,24 @@
 // Adds flows, and reads the results of a job's dependencies.
 
 import { untilAborted } from '@klamm/base/env'
-import { type FlowNode, jobLimits, type JobDependency as Stored } from '@klamm/protocol/jobs'
-import { abortedError } from '../../errors.ts'
+import {
+  type ClaimedJob,
+  type FlowNode,
+  jobLimits,
+  type JobDependency as Stored,
+} from '@klamm/protocol/jobs'
+import { abortedError, KafkaError } from '../../errors.ts'
 import { allPrepared } from '../../serde/prepare.ts'
 import { whenPrepared } from '../backend/preparing.ts'
 import { inMs } from '../common/durations.ts'
 import { deliveryMs } from '../common/limits.ts'
 import { type JobLink, linkOf } from '../definitions/definitions.ts'
+import { hasCode } from '../errors/errors.ts'
 import { checkNames, waitOptionsOf } from '../options/options.ts'
 import type { Payloads } from '../payloads/records.ts'
 import { bytesOf, referenceTo, tryDecode } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
-import type { AddedFlow, FlowJob, JobDependency, JobReference } from '../types/flow-types.ts'
+import type { AddedFlow, FlowJob, JobDependency } from '../types/flow-types.ts'
 import type { AddedJob, AddOptions } from '../types/types.ts'
 import { sortedFlow } from './flow-graph.ts'
 import { abortedAdd, type StoreReceipt, withHeaders } from './job-adder.ts'
@@ -89,33 +95,46 @@ export async function dependenciesOf(
   { context, leaders, format }: Store,
   host: StoreHost,
   partition: number,
-  id: string,
+  { id, claim: [number] }: ClaimedJob,
   signal: AbortSignal,
 ): Promise<Record<string, JobDependency>> {
   const decoded = async (stored: Stored): Promise<[string, JobDependency]> => {
     const { ref, state } = stored
     const reference = referenceTo(stored)
     const results = (await resultFormatOf(host, reference.queue)) ?? format.values
-    const text = stored.isResultOmitted ? await resultOf(host, reference) : stored.result
+    const text = stored.isResultOmitted ? await resultOf(host, stored) : stored.result
     if (text !== undefined && results.preparesDecoding) {
       const prepare = () => results.prepareDecoding(bytesOf(text))
       // A permanent failure becomes the dependency's error below.
       await whenPrepared(context, prepare, { signal })?.catch(() => {})
     }
     const { value: result, error = stored.error } = tryDecode(results, text, stored.id)
-    const isExpired = stored.isResultOmitted && text === undefined
-    const problem = isExpired ? 'the result is not in the history of its queue any more' : error
+    const isGone = stored.isResultOmitted && text === undefined
+    const problem = isGone ? 'the job was erased or retried, or its queue was deleted' : error
     return [ref, { ...reference, ref, state, result, error: problem }]
   }
   const entries: [string, JobDependency][] = []
   let cursor: string | undefined
   do {
     const query = { op: 'dependencies', id, limit: jobLimits.items, cursor } as const
-    const page = await leaders.query(partition, query)
-    for (const stored of page.items) entries.push(await decoded(stored))
+    const page = await leaders.query(partition, { ...query, number }).catch((error: unknown) => {
+      // During an upgrade, the leader may not know the field.
+      if (!hasCode(error, 'INVALID_REQUEST')) throw error
+      return leaders.query(partition, query)
+    })
+    for (const stored of page.items) {
+      const [ref, dependency] = await decoded(stored)
+      // Only a job that runs after failures looks at `error`. Others would go on with undefined.
+      if (dependency.state === 'completed' && dependency.error && !page.runsAfterFailure) {
+        const message = `the result of the dependency '${ref}' is missing: ${dependency.error}`
+        throw new KafkaError('ERR_JOB_NOT_FOUND', message)
+      }
+      entries.push([ref, dependency])
+    }
     cursor = page.cursor
   } while (cursor !== undefined)
-  return Object.fromEntries(entries)
+  if (entries.length > 0) return Object.fromEntries(entries)
+  throw new KafkaError('ERR_JOB_NOT_FOUND', `the dependencies of job ${id} were not found`)
 }
 
 async function resultFormatOf(
@@ -126,6 +145,7 @@ async function resultFormatOf(
   return await host.withStores([queue], 'a flow', ([store]) => store?.results)
 }
 
-function resultOf(host: StoreHost, { queue, id }: JobReference): Promise<string | undefined> {
-  return host.withStores([queue], 'a flow', ([store]) => store?.storedResult(id))
+function resultOf(host: StoreHost, stored: Stored): Promise<string | undefined> {
+  const { queue, id } = referenceTo(stored)
+  return host.withStores([queue], 'a flow', ([store]) => store?.storedResult(id, stored.resultAt))
 }

@@ -1,5 +1,6 @@
 // How flows, steps and `enqueue` reach the job stores of other queues.
 
+import type { ResultPlace } from '@klamm/protocol/jobs'
 import type { Wait } from '../backend/backend.ts'
 import type { Payloads } from '../payloads/records.ts'
 import type { Operations } from '../store/operations.ts'
@@ -13,8 +14,8 @@ export interface AnyStore {
   readonly operations: Operations
   readonly adder: JobAdder<unknown>
   wait(job: Omit<StoreReceipt, 'duplicate'>, options: Wait): Promise<unknown>
-  /** In base64. Undefined if the job has none, or has left the history. */
-  storedResult(id: string): Promise<string | undefined>
+  /** In base64. Undefined if it is gone. Without a place, the job must be in the history. */
+  storedResult(id: string, at: ResultPlace | undefined): Promise<string | undefined>
 }
 
 /** What a job store needs of the `Kafka` object that opened it. */

@@ -155,6 +155,7 @@ export async function readSettings(context: QueueContext): Promise<QueueSettings
     group: group?.configs ?? new Map(),
     deadLetters: dead?.configs ?? new Map(),
     partitions: normal,
+    isKlamm: context.isKlamm,
     hasPriorityTopics: context.isKlamm && exists(high),
   })
 }

@@ -235,6 +235,9 @@ export async function summarize({
     ...(all.some(each => each.invalid) && {
       invalid: sums(all.flatMap(each => each.invalid ?? [])),
     }),
+    ...(all.some(each => each.deadBytes) && sums(all.map(({ deadBytes = 0 }) => ({ deadBytes })))),
+    ...(all.some(each => each.keptResultBytes) &&
+      sums(all.map(({ keptResultBytes = 0 }) => ({ keptResultBytes })))),
     ...(stuck && { stuck }),
     ...(all.some(each => each.overdue) && sums(all.map(({ overdue = 0 }) => ({ overdue })))),
     totals: sums(all.map(({ totals }) => totals)),

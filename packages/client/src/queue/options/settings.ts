@@ -5,6 +5,7 @@
 // Writing the default could overwrite a value that another process is setting at the same time.
 
 import { queueGroupConfigs as klamm, queueTopicConfigs } from '@klamm/protocol'
+import { deadLetterMs, declaredConfig } from '@klamm/protocol/declarations'
 import { jobBackoffOf } from '@klamm/protocol/jobs'
 import type { ConfigValue } from '../../admin/config-value.ts'
 import type { ConfigEntry } from '../../admin/configs.ts'
@@ -45,6 +46,7 @@ export interface StoredSettings {
   /** The replicas of each partition. */
   readonly partitions: readonly (readonly number[])[]
   readonly hasPriorityTopics: boolean
+  readonly isKlamm: boolean
 }
 
 /** Throws for an unknown option. It is passed in, because its advice names the settings. */
@@ -100,7 +102,10 @@ const settings: {
   replicationFactor: { check: upTo(100), read: ({ partitions }) => partitions[0]?.length ?? 0 },
   deadLetterRetention: {
     check: upTo(100 * yearMs),
-    read: ({ deadLetters }) => Number(deadLetters.get('retention.ms')?.value),
+    read: ({ group, deadLetters, isKlamm }) =>
+      isKlamm
+        ? storeDeadLetterMs(group, deadLetters)
+        : Number(deadLetters.get('retention.ms')?.value),
   },
   concurrency: {
     needs: 'store',
@@ -272,6 +277,12 @@ export function rateOf(
 ): RateLimit | false {
   const max = numberOf(group, maxConfig)
   return max > 0 && { max, duration: numberOf(group, windowConfig) }
+}
+
+/** Undefined if a job store keeps its dead letters until they are removed. */
+export function storeDeadLetterMs(group: StoredConfigs, dead: StoredConfigs): number | undefined {
+  const { value, source } = dead.get('retention.ms') ?? {}
+  return deadLetterMs(source === 'topic' ? value : undefined, group.get(declaredConfig)?.value)
 }
 
 export function attemptsOf(group: ConfigValues): number {

@@ -4,7 +4,7 @@
 import { queueGroupConfigs } from '@klamm/protocol'
 import { invalid } from '../../errors.ts'
 import { exists, type QueueContext, type TopicStates } from '../cluster/stored-queue.ts'
-import { checkOrderOrPriorities, concurrencyOf, isOrdered } from '../options/settings.ts'
+import { checkOrderOrPriorities, concurrencyOf, isOrdered, rateOf } from '../options/settings.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
 import type { Stored } from './existing-topics.ts'
 
@@ -24,7 +24,7 @@ export function checkConflicts(
     throw invalid(`priorities cannot be turned off for queue ${name}; omit the priorities option`)
   }
   checkPartitions(name, states, options.partitions)
-  checkConcurrency(name, stored, options)
+  checkDivisible(name, stored, options)
 }
 
 /** Adds to `problems`. Still throws for state, whose jobs depend on their order. */
@@ -45,7 +45,7 @@ export function withoutConflicts<Options extends SettingOptions & Pick<QueueOpti
       return false
     }
   }
-  const { ordered, priorities, partitions, concurrency } = options
+  const { ordered, priorities, partitions, concurrency, limiter } = options
   if (ordered === false && stored.configs.group?.get(queueGroupConfigs.state)?.value === 'true') {
     problems.ordered = `queue ${context.name} has state, so it stays ordered`
   }
@@ -55,11 +55,13 @@ export function withoutConflicts<Options extends SettingOptions & Pick<QueueOpti
   if (
     partitions !== undefined &&
     partitions !== count &&
-    !fits('partitions', { partitions, concurrency })
+    !fits('partitions', { partitions, concurrency, limiter })
   )
     fitting.partitions = undefined
   // It is stored anyway: one job in each partition is the nearest to it.
   fits('concurrency', { concurrency })
+  // So is this. The partitions then keep to it by taking turns.
+  fits('limiter', { limiter })
   return { ...options, ...fitting }
 }
 
@@ -68,16 +70,20 @@ function checkPartitions(queue: string, { normal }: TopicStates, wanted: number 
   throw invalid(`queue ${queue} has ${normal.length} partitions and cannot shrink to ${wanted}`)
 }
 
-/** Each partition runs at least one job at a time. */
-export function checkConcurrency(
+/** Each partition needs at least one job of the concurrency, and one start of the rate limit. */
+export function checkDivisible(
   queue: string,
-  { states, configs }: Stored,
+  { states, configs: { group } }: Stored,
   options: SettingOptions,
 ): void {
-  if (options.concurrency === undefined && options.partitions === undefined) return
-  const { concurrency = configs.group && concurrencyOf(configs.group) } = options
+  const stored = options.partitions === undefined ? undefined : group
+  const { rateMax, rateWindowMs } = queueGroupConfigs
+  const { concurrency = stored && concurrencyOf(stored) } = options
+  const { limiter = stored && rateOf(stored, rateMax, rateWindowMs) } = options
   const { partitions = exists(states.normal) ? states.normal.length : 1 } = options
-  if (!concurrency || concurrency >= partitions) return
-  const problem = `its concurrency of ${concurrency} cannot be divided among ${partitions} partitions`
+  const limits = Object.entries({ concurrency, 'limiter.max': limiter ? limiter.max : 0 })
+  const [name, limit] = limits.find(([, each]) => each && each < partitions) ?? []
+  if (name === undefined) return
+  const problem = `its ${name} of ${limit} cannot be divided among ${partitions} partitions`
   throw invalid(`queue ${queue}: ${problem}; it must be at least their number`)
 }

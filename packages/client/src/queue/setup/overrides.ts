@@ -1,14 +1,14 @@
 // What an operator does with a queue's settings: list their sources, override and remove them.
 
-import { queueGroupConfigs } from '@klamm/protocol'
+import { queueGroupConfigs, queueTopicConfigs } from '@klamm/protocol'
 import type { Declarations } from '@klamm/protocol/declarations'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, mustBe } from '../../option-checks.ts'
 import { exists, notFound, type QueueContext, topicStates } from '../cluster/stored-queue.ts'
 import { checkNames } from '../options/options.ts'
-import { checkSettings } from '../options/settings.ts'
+import { checkSettings, storeDeadLetterMs } from '../options/settings.ts'
 import type { SettingInfo, SettingName, SettingOverrides } from '../types/setting-types.ts'
-import { checkConcurrency } from './conflicts.ts'
+import { checkDivisible } from './conflicts.ts'
 import * as rule from './core/settings-rule.ts'
 import { noDeclarations } from './declaring.ts'
 import { reversibleNames, valueInEffect, valuesOf } from './setting-values.ts'
@@ -33,7 +33,7 @@ export async function overrideSettings(
 ): Promise<void> {
   checkNames('overrideSettings', settings, overridable)
   checkSettings(settings, checkNames)
-  checkConcurrency(context.name, { states: await topicStates(context), configs: {} }, settings)
+  checkDivisible(context.name, { states: await topicStates(context), configs: {} }, settings)
   await writeOverrides(context, settings)
 }
 
@@ -127,9 +127,12 @@ function infoOf(
   running: Declarations,
 ): SettingInfo | undefined {
   const name = given as SettingName
-  const value = valueInEffect(state.configs, name)
+  let value = valueInEffect(state.configs, name)
   if (value === undefined) return undefined
   const { sources, configs } = state
+  const isStore = configs.normal?.get(queueTopicConfigs.store)?.value === 'true'
+  if (name === 'deadLetterRetention' && isStore && configs.group && configs.dead)
+    value = storeDeadLetterMs(configs.group, configs.dead) ?? -1
   if (name === 'ordered' && configs.group?.get(queueGroupConfigs.state)?.value === 'true') {
     return {
       name,

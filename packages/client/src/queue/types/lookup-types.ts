@@ -288,6 +288,10 @@ export interface QueueSummary {
   readonly states?: number | undefined
   /** The size of the stored jobs, on one replica. */
   readonly bytes: number
+  /** About how much of that the dead letters have. Missing without any. */
+  readonly deadBytes?: number | undefined
+  /** How much of it are results that have left the history, and stay for jobs of their flows. */
+  readonly keptResultBytes?: number | undefined
   /** The connected workers, each with the number of its running jobs. */
   readonly workers: readonly {
     readonly name: string

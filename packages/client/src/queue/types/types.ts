@@ -72,8 +72,8 @@ export interface QueueSettings {
   readonly partitions: number
   /** Applies when the queue is created. Default: the cluster's `default.replication.factor`. */
   readonly replicationFactor: number
-  /** How long dead letters are kept. Default: 14 days. */
-  readonly deadLetterRetention: number
+  /** How long dead letters are kept. Default: until they are removed; on Apache Kafka, 14 days. */
+  readonly deadLetterRetention?: number
   /** How many jobs run at the same time, across all workers. Default: no limit. */
   readonly concurrency?: number | false
   /** The limits of each group, unless `Queue.setGroup` gives it others. Default: none. */
@@ -184,15 +184,15 @@ export interface JobOptions extends JobRunOptions {
    */
   readonly key?: string | undefined
   /**
-   * The job's id. Another job with the same id is dropped if it is added within `dedupFor`.
-   * Default: a unique id.
+   * The job's id. Another job with the same id is dropped while this one is unfinished, and within
+   * `dedupFor`. Default: a unique id.
    */
   readonly jobId?: string | undefined
   /**
-   * The deduplication period. Another job with the same `jobId` is dropped if it is added within
-   * this period. 0 turns deduplication off, and a new job then replaces a delayed job that has the
-   * same id. With `finished`, the id is taken until the job is completed, dead or cancelled.
-   * Default: 24 hours.
+   * The deduplication period. Another job with the same `jobId` is dropped within this period, and
+   * after it until this job has finished. 0 turns deduplication off, and a new job then replaces a
+   * delayed job that has the same id. With `finished`, the id is taken until the job is completed,
+   * dead or cancelled. Default: 24 hours.
    */
   readonly dedupFor?: number | 'finished' | undefined
   /**
@@ -312,7 +312,10 @@ export interface Job<Data = unknown, Output = unknown>
   updateProgress(progress: unknown): Promise<void>
   /** Adds a line to the log that `getJob` returns: up to 1,000 lines of 4,096 characters. */
   log(text: string): Promise<void>
-  /** For a job of a flow, how the jobs that it depends on have ended, by their `ref`. */
+  /**
+   * For a job of a flow, how the jobs that it depends on have ended, by their `ref`. Rejects if the
+   * result of a completed one is missing, unless this job has `onDependencyFailure: 'run'`.
+   */
   dependencies(): Promise<Record<string, JobDependency>>
 }
 
@@ -486,8 +489,8 @@ export interface RepeatOptions {
   /** An IANA time zone. Default: UTC. */
   readonly tz?: string | undefined
   /**
-   * What to do about scheduled times that were missed during a cluster outage: `skip` adds no job
-   * for them, `once` adds a single job, and `all` adds one job for each, up to 1,000 in a row.
+   * What to do about runs that could not start, as while the cluster or workers are down: `skip`
+   * keeps no job for them, `once` a single job, and `all` one job for each, up to 1,000 in a row.
    * Default: `once`.
    */
   readonly missed?: 'skip' | 'once' | 'all' | undefined

@@ -241,7 +241,7 @@ export class Attempt<Data, Result> implements Holder {
       write: (value, place) => this.#writeOutput(value, place),
       dependencies: async () =>
         claimed.hasDependencies
-          ? await dependenciesOf(store, host, session.partition, id, this.steps.ended)
+          ? await dependenciesOf(store, host, session.partition, claimed, this.steps.ended)
           : {},
     }
   }

@@ -1,0 +1,61 @@
+// Applies a scheduler's option `missed` to the runs that it has added, but that could not start:
+// because no worker runs, the queue is paused, or it has a backlog (invariant JOB-63).
+
+import type { SchedulerDefinition } from '@klamm/protocol/jobs'
+import { maxMissedTicks, maxTickDelayMs } from '../../cron/core/cron-ticks.ts'
+import { deleteFact, readFact, writeFact } from '../state/id-facts.ts'
+import { extrasOf, type Job, jobKey, readJob, saveJob } from '../state/job.ts'
+import { isHeld } from '../state/states.ts'
+import type { Store } from '../state/store.ts'
+import { setTimer } from '../state/timers.ts'
+import { deleteJob } from './endings.ts'
+import { connectedWorkers } from './subscribers.ts'
+
+type Policy = SchedulerDefinition['missed']
+
+/** A removed scheduler that added its jobs to another partition leaves its count there. */
+const backlogMs = 366 * 86_400_000
+
+/** A job that an operator has postponed is not late. */
+function isUnstarted(job: Job | undefined): job is Job {
+  return job?.start === 0 && (job.state === 'waiting' || isHeld(job))
+}
+
+/** Whether a tick of the scheduler `id` adds a job. `last` is the one that it added before. */
+export function makesRoomForRun(
+  store: Store,
+  id: string,
+  policy: Policy,
+  last: Job | undefined,
+): boolean {
+  if (!isUnstarted(last)) {
+    if (policy === 'all') deleteFact(store, 'backlog', id)
+    return true
+  }
+  if (policy === 'skip') return skipIfStalled(store, last)
+  if (policy === 'once') return false
+  // The count starts again once its first job has started, so a slow worker loses no run.
+  const stored = readFact(store, 'backlog', id)
+  const isCurrent = stored !== undefined && isUnstarted(readJob(store, stored[0]))
+  const [first, count] = isCurrent ? stored : [last.number, 1]
+  if (count >= maxMissedTicks) return false
+  writeFact(store, 'backlog', id, [first, count + 1], store.nowMs + backlogMs)
+  return true
+}
+
+/** Call with the job that a tick has just added. */
+export function watchRun(store: Store, policy: Policy, number: number): void {
+  const job = policy === 'skip' ? readJob(store, number) : undefined
+  if (job === undefined) return
+  extrasOf(job).skipsAt = store.nowMs + maxTickDelayMs
+  saveJob(store, job)
+  setTimer(store, store.nowMs + maxTickDelayMs, jobKey(number))
+}
+
+/** Deletes a late run, unless it only waits its turn: in a busy queue, none would start. */
+export function skipIfStalled(store: Store, job: Job): boolean {
+  if (!isUnstarted(job)) return false
+  if (!store.meta.isPaused && connectedWorkers(store).length > 0) return false
+  deleteJob(store, job)
+  return true
+}

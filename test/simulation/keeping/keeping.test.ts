@@ -1,0 +1,227 @@
+// What is kept although a default limit has passed, what frees it, and what health says meanwhile.
+
+import { type FlowJob, type Kafka, type Queue, UnrecoverableError } from '@klamm/client'
+import { expect, test } from 'vitest'
+import { readQueueWarnings } from '../../../packages/inspect/src/health/queues.ts'
+import { Site } from '../definitions/site.ts'
+import { shopOn } from '../subscriptions/shop.ts'
+import { dayMs } from './simulation.ts'
+
+function scene(name: string, body: (kafka: Kafka, site: Site) => Promise<void>): void {
+  test(name, () => {
+    const site = new Site(undefined, [1], { 'log.retention.check.interval.ms': '3000' })
+    return site.run(async () => body((await site.start()).kafka, site))
+  })
+}
+
+async function afterDays(site: Site, days: number): Promise<void> {
+  site.setDays(days)
+  await site.sleep(15_000)
+}
+
+async function warningsOf(kafka: Kafka, queue: string): Promise<string> {
+  const warnings: string[] = []
+  await using core = kafka.core()
+  await readQueueWarnings(core, queue, warnings)
+  return warnings.join('\n')
+}
+
+/** Completes a job whose result is too large to copy to its seven dependents in `sums`. */
+async function fanOut(kafka: Kafka, site: Site, opts: FlowJob['opts'] = {}) {
+  const parts = await kafka.queue<string, string>('parts', { history: { count: 1 } })
+  const sums = await kafka.queue('sums', { attempts: 1 })
+  const refs = [...'1234567']
+  const { jobs } = await kafka.addFlow([
+    { ref: 'part', queue: parts, data: 'a', opts },
+    ...refs.map(ref => ({ ref, queue: sums, dependsOn: ['part'] })),
+  ])
+  parts.worker(({ data }) => data.repeat(200_000))
+  await site.sleep(1_000)
+  return {
+    ...{ parts, sums, part: jobs.part },
+    trim: async () => void (await (await parts.add('other', '')).waitUntilFinished()),
+    kept: async () => (await parts.getSummary()).keptResultBytes,
+    /** What the first dependent finds. */
+    read(): Promise<unknown> | undefined {
+      sums.worker(async job => String((await job.dependencies()).part?.result).slice(0, 3))
+      return jobs[1]?.waitUntilFinished()
+    },
+  }
+}
+
+scene('a parent gets more results than it can copy and the history can hold', async kafka => {
+  const queue = await kafka.queue<undefined, unknown>('parts', { history: { bytes: 2 ** 20 } })
+  const refs = Array.from({ length: 17 }, (_, i) => `${i}`)
+  const { jobs } = await kafka.addFlow([
+    ...refs.map(ref => ({ ref, queue })),
+    { ref: 'sum', queue, dependsOn: refs, opts: { jobId: 'sum' } },
+  ])
+  queue.worker(async job => {
+    if (job.name !== 'sum') return 'x'.repeat(900_000)
+    return Object.values(await job.dependencies()).map(({ result }) => String(result).length)
+  })
+  expect(await jobs.sum.waitUntilFinished()).toEqual(refs.map(() => 900_000))
+  expect((await queue.getSummary()).keptResultBytes).toBeUndefined()
+})
+
+scene('a dependent gets its own result after a later job has taken the id', async (kafka, site) => {
+  const { parts, read } = await fanOut(kafka, site, { jobId: 'part', dedupFor: 'finished' })
+  await (await parts.add('part', 'b', { jobId: 'part' })).waitUntilFinished()
+  expect(await read()).toBe('aaa')
+})
+
+scene('running parents with one id each get their own dependencies', async (kafka, site) => {
+  const queue = await kafka.queue('parts')
+  const seen: string[] = []
+  const { promise, resolve } = Promise.withResolvers<void>()
+  queue.worker(
+    async job => {
+      if (job.name === 'sum')
+        seen.push(await promise.then(job.dependencies).then(Object.keys).then(String))
+    },
+    { concurrency: 3 },
+  )
+  for (const ref of ['first', 'second']) {
+    const sum = { ref: 'sum', queue, dependsOn: [ref], opts: { jobId: 'sum', dedupFor: 0 } }
+    await kafka.addFlow([{ ref, queue }, sum])
+    await site.sleep(1_000)
+  }
+  resolve()
+  await site.sleep(1_000)
+  expect(seen.sort()).toEqual(['first', 'second'])
+})
+
+scene('the result of a duplicate stays for the dependents of both flows', async (kafka, site) => {
+  const first = await fanOut(kafka, site, { jobId: 'part' })
+  await first.sums.drain()
+  await site.sleep(1_000)
+  const { trim, read } = await fanOut(kafka, site, { jobId: 'part' })
+  await trim()
+  expect(await read()).toBe('aaa')
+})
+
+scene('a result stays for dead dependents, until they are discarded', async (kafka, site) => {
+  const { sums, trim, kept } = await fanOut(kafka, site)
+  await trim()
+  sums.worker(() => Promise.reject(new Error('a bug')))
+  await site.sleep(5 * 60_000)
+  expect(await kept()).toBeGreaterThan(200_000)
+  await sums.deadLetters.remove({ all: true })
+  await site.sleep(1_000)
+  expect(await kept()).toBeUndefined()
+})
+
+scene("a result goes when its dependents' queue has been deleted", async (kafka, site) => {
+  const { parts, sums, part, kept } = await fanOut(kafka, site)
+  await parts.remove(part.id)
+  expect(await kept()).toBeGreaterThan(200_000)
+  await sums.delete()
+  await site.sleep(3 * 60_000)
+  expect(await kept()).toBeUndefined()
+})
+
+scene('an erasure takes a kept result, and its dependents then fail', async (kafka, site) => {
+  const { parts, part, trim, kept, read } = await fanOut(kafka, site)
+  await trim()
+  await parts.erase({ id: part.id })
+  expect(await kept()).toBeUndefined()
+  await expect(read()).rejects.toThrow("the result of the dependency 'part' is missing")
+})
+
+scene(
+  'a result that could not be stored fails a dependent, unless that expects failures',
+  async kafka => {
+    const queue = await kafka.queue('parts', { attempts: 1 })
+    const { jobs } = await kafka.addFlow([
+      { ref: 'huge', queue },
+      { ref: 'sum', queue, dependsOn: ['huge'] },
+      { ref: 'cleanup', queue, dependsOn: ['huge'], onDependencyFailure: 'run' },
+    ])
+    const worker = queue.worker(job =>
+      job.name === 'huge' ? 'x'.repeat(1_100_000) : job.dependencies(),
+    )
+    worker.on('error', () => {})
+    await expect(jobs.sum.waitUntilFinished()).rejects.toThrow("dependency 'huge' is missing")
+    expect(await jobs.cleanup.waitUntilFinished()).toMatchObject({
+      huge: { error: expect.any(String) },
+    })
+  },
+)
+
+async function kill(queue: Queue<string>, count: number, bytes = 0): Promise<void> {
+  const worker = queue.worker(() => Promise.reject(new UnrecoverableError('no')))
+  for (let i = 0; i < count; i++)
+    await (await queue.add('job', 'x'.repeat(bytes))).waitUntilFinished().catch(() => {})
+  await worker.close()
+}
+
+scene('dead letters expire only after a time that somebody has chosen', async (kafka, site) => {
+  const [kept, chosen, overridden] = [
+    await kafka.queue<string>('kept'),
+    // The topic of each queue has this retention.
+    await kafka.queue<string>('chosen', { deadLetterRetention: 14 * dayMs }),
+    await kafka.queue<string>('overridden'),
+  ]
+  await overridden.overrideSettings({ deadLetterRetention: 14 * dayMs })
+  const all = [kept, chosen, overridden]
+  for (const queue of all) await kill(queue, 1)
+  await afterDays(site, 15)
+  const counts = await Promise.all(all.map(queue => queue.getJobCounts()))
+  expect(counts.map(({ dead }) => dead)).toEqual([1, 0, 0])
+  const settings = await Promise.all(all.map(queue => queue.getSettings()))
+  expect(settings.map(each => each.deadLetterRetention)).toEqual([
+    undefined,
+    14 * dayMs,
+    14 * dayMs,
+  ])
+})
+
+scene('health says how much space dead letters take, and how to free it', async kafka => {
+  const queue = await kafka.queue<string>('mail')
+  await kill(queue, 50, 60_000)
+  expect(await warningsOf(kafka, 'mail')).toMatch(
+    /^queue mail: it has 50 dead letters .* about [34] MiB; .* klamm queue discard mail --all/,
+  )
+})
+
+scene('a rate limit below the number of partitions is refused', async kafka => {
+  const limiter = { max: 2, duration: 60_000 }
+  const refusal = 'its limiter.max of 2 cannot be divided among 4 partitions'
+  await expect(kafka.queue('mail', { partitions: 4, limiter })).rejects.toThrow(refusal)
+  await kafka.queue('mail', { limiter })
+  await expect(kafka.queue('mail', { partitions: 4 })).rejects.toThrow(refusal)
+  const queue = await kafka.queue('mail', { partitions: 4, limiter: false })
+  await expect(kafka.queue('mail', { limiter })).rejects.toThrow(refusal)
+  await expect(queue.overrideSettings({ limiter })).rejects.toThrow(refusal)
+})
+
+scene('the default retention waits for events that were passed over', async (kafka, site) => {
+  const shop = await shopOn(site)
+  const start = async () => (await kafka.admin().fetchTopicOffsets('orders'))[0]?.low
+  await shop.deploy()
+  await shop.publish('placed 1', 'paid 2', 'placed 3')
+  await afterDays(site, 8)
+  expect(await start()).toBe(1)
+  expect(site.notices.join()).toMatch(/subscription orders:billing keeps 1 MiB .* passed over/)
+  await shop.billing.dropPassedOver()
+  await site.sleep(10_000)
+  expect([await start(), site.notices]).toEqual([3, []])
+})
+
+for (const [name, value, low] of [
+  ['retention.ms', 7 * dayMs, 3],
+  ['retention.bytes', 1, 2],
+] as const) {
+  scene(`a ${name} that somebody has set waits for no subscription`, async (kafka, site) => {
+    const shop = await shopOn(site)
+    await shop.deploy()
+    for (const event of ['paid 1', 'paid 2', 'paid 3']) await shop.publish(event)
+    await afterDays(site, 8)
+    const start = async () => (await kafka.admin().fetchTopicOffsets('orders'))[0]?.low
+    expect(await start()).toBe(0)
+    const resources = [{ type: 'topic', name: 'orders', configs: { [name]: value } }] as const
+    await kafka.admin().alterConfigs({ resources })
+    await site.sleep(10_000)
+    expect(await start()).toBe(low)
+  })
+}
