@@ -127,7 +127,7 @@ describe('advance', () => {
 
   test('no tick is missed while a queue fails over', async () => {
     const queue = await newQueue()
-    await queue.upsertJobScheduler('daily', { every: day })
+    await queue.upsertJobScheduler('daily', { every: day, missed: 'all' })
     await using admin = cluster.client().admin()
     const [topic] = await admin.describeTopics([queue.topic])
     await cluster.kill(topic?.partitions[0]?.leaderId ?? 0)
