@@ -1,14 +1,22 @@
 // `backup.restoreIfEmpty`: every run has a new disk, and only the graceful close makes a point.
 
+import { randomBytes } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { RestorePoint } from '@klamm/broker/restore'
 import type { Kafka } from '@klamm/client'
-import { type BrokerOptions, type ClusterSpec, startBroker, startCluster } from '@klamm/cluster'
+import {
+  type BrokerOptions,
+  type ClusterSpec,
+  type ServiceBroker,
+  startBroker,
+  startCluster,
+} from '@klamm/cluster'
 import { openObjectStore } from '@klamm/node/objects/open-object-store'
 import { restoreDirectory } from '@klamm/node/objects/restore-directory'
 import { expect, onTestFinished, test } from 'vitest'
+import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-ports.ts'
 import { testCluster } from '../test-cluster.ts'
 import { folderUrl } from './folder-url.ts'
@@ -237,6 +245,53 @@ test('three instances restore their cluster, and one with an old disk joins it a
   await restoreDirectory(point, { path, brokers, onProgress() {} }, signal)
   const generationIn = (at: string) => readFileSync(join(at, 'generation.json'), 'utf8')
   expect(generationIn(join(path, 'broker-1'))).toBe(generationIn(oldDisk))
+}, 240_000)
+
+test('a restore starts again if its instance is replaced before the others have copied', async () => {
+  const first = await freePorts(3)
+  const addresses = [0, 1, 2].map(i => `127.0.0.1:${first + i}`)
+  const started: ServiceBroker[] = []
+  const start = async (i: number, config = {}) => {
+    const broker = await instance('again', {
+      ...{ join: addresses, expect: 3, logLevel: 'silent', config },
+      peers: { listen: addresses[i], secret: 's'.repeat(32) },
+      backup: { ...backupIn('again'), leaseMs: 5_000 },
+    })
+    started.push(broker)
+    return broker
+  }
+  const closeAll = async () =>
+    void (await Promise.allSettled(started.map(it => it.close({ timeoutMs: 0 }))))
+  onTestFinished(closeAll)
+  const old = await Promise.all([start(0), start(1), start(2)])
+  await Promise.all(old.map(each => each.ready()))
+  await append(old[0].client())
+  const messages = Array.from({ length: 40 }, () => ({ partition: 0, value: randomBytes(200_000) }))
+  await old[0].client().producer().send({ topic: 'ballast', messages })
+  await old[0].client().admin().backUpNow()
+  await closeAll()
+
+  const slow = { 'klamm.autopilot.copy.bytes.per.second': 1024 }
+  const next = await Promise.all([0, 1, 2].map(i => start(i, slow)))
+  await eventually(async () => next.every(({ id }) => id >= 0) || undefined, 'all have ids')
+  const restorer = next.findIndex(({ id }) => id === Math.min(...next.map(each => each.id)))
+  const [lost] = next.splice(restorer, 1)
+  await lost?.close({ timeoutMs: 0 })
+  const replacement = await start(restorer, slow)
+  await replacement.ready()
+  for (const [i, each] of next.entries()) {
+    await eventually(
+      () =>
+        each
+          .client()
+          .admin()
+          .listTopics()
+          .catch(() => undefined),
+      'it serves',
+    )
+    expect(await append(each.client())).toBe(i + 1)
+  }
+  expect(new Set([replacement, ...next].map(({ id }) => id)).size).toBe(3)
 }, 240_000)
 
 test('the option is refused for a cluster without a lease, and without a disk', async () => {

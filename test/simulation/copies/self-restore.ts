@@ -5,8 +5,9 @@
 // LEASE-6 after the loss of all disks the service returns, with its last point and three replicas
 // LEASE-7 a cluster whose lease has vanished acknowledges nothing
 // LEASE-8 an instance without `join` does not start on the backup of a cluster, running or not
+// REC-9   a broker without records is not recovered
 
-import { type Random, seededRandom } from '@klamm/base'
+import { assert, type Random, seededRandom } from '@klamm/base'
 import {
   addressText,
   type Clock,
@@ -36,6 +37,7 @@ import { demand } from '../violation.ts'
  * - `unmounted`: the old cluster twice sees an empty directory instead of the store.
  * - `alone`: instances without `join` start beside it.
  * - `standby`: only a broker without replicas is left.
+ * - `interrupted`: the instance that has restored is replaced before the others have their copies.
  */
 export const disasters = [
   'lost',
@@ -47,6 +49,7 @@ export const disasters = [
   'unmounted',
   'alone',
   'standby',
+  'interrupted',
 ] as const
 export type Disaster = (typeof disasters)[number]
 
@@ -88,6 +91,7 @@ class Run {
   /** What the old cluster sees instead of the bucket, if anything. */
   #mountPoint: SimObjectStore | undefined
   #isDirectory = false
+  #copiesSlowly = false
   /** By the prefix of their fleet. */
   readonly #leases = new Map<string, ClusterLease[]>()
 
@@ -103,6 +107,7 @@ class Run {
 
   async go(disaster: Disaster): Promise<void> {
     this.#isDirectory = disaster === 'unmounted' || this.#seed % 2 === 0
+    this.#copiesSlowly = disaster === 'interrupted'
     const old = this.#start(
       'old-',
       disaster !== 'unleased',
@@ -129,6 +134,8 @@ class Run {
         return await this.#startAlone(old, saved)
       case 'standby':
         return await this.#leaveStandby(old, saved)
+      case 'interrupted':
+        return await this.#interrupt(old, saved)
     }
   }
 
@@ -288,21 +295,55 @@ class Run {
       fleet.crash(standby, 'process')
       fleet.start(standby)
     }
-    for (const _ of lost) fleet.add()
+    // The voters may yet return with their disks.
+    const added = fleet.add()
     await this.#runFor(5 * leaseMs)
-    const advice = [
-      brokerAt(standby)?.quorum.noController,
-      ...lost.map(slot => fleet.instances.get(slot)?.process?.membership.waitingFor),
-    ]
+    const advice = [brokerAt(standby)?.quorum.noController, added?.process?.membership.waitingFor]
     const wrong = advice.filter(
       text => !/stop th\w+ instance/.test(`${text}`) || text?.includes('klamm recover'),
     )
     demand('LEASE-6', wrong.length === 0, () => `the advice is: ${wrong}`)
-    fleet.remove(standby, 'process')
-    fleet.add()
+    let told: string | undefined
+    const recovered = old.kafka.admin().recoverQuorum({ confirm: true })
+    void recovered
+      .then(() => 'it is recovered', String)
+      .then(text => {
+        told = text
+      })
+    await this.#until('klamm recover does not end', () => told !== undefined)
+    const isRefused = /stop broker \d+,.*restore the backup/.test(`${told}`)
+    demand('REC-9', isRefused, () => `a recovery from a standby ends with: ${told}`)
+    for (const _ of lost) fleet.add()
     await this.#until('nothing is restored', () => this.takeOversMs.length > 0)
     old.acked.length = 0
     await this.#checkServes(old, saved)
+  }
+
+  async #interrupt(old: Service, saved: readonly string[]): Promise<void> {
+    const { fleet } = old
+    // A copy of this takes some seconds.
+    const ballast = Array.from({ length: 20 }, () => ({ partition: 0, value: 'b'.repeat(100_000) }))
+    for (let i = 0; i < 3; i++) {
+      const sent = old.kafka.producer({ compression: 'none' }).send({ topic, messages: ballast })
+      void sent.catch(error => fleet.failures.push(error))
+      await this.#runFor(500)
+    }
+    const all = [...saved, ...(await this.#save(old))]
+    for (const slot of slots) fleet.remove(slot, 'process')
+    for (const _ of slots) fleet.add()
+    const joined = () => slots.filter(slot => fleet.instances.get(slot)?.process?.broker)
+    await this.#until('nothing is restored', () => joined().length > 0, 1)
+    const [restorer = 0] = joined()
+    await this.#until('the others do not join', () => joined().length === slots.length, 1)
+    // Before they have the metadata, before they have records, and in the middle of the copy.
+    await this.#runFor([3_000, 0, 100][this.#seed % 3] ?? 0)
+    const partitions = fleet.controller?.quorum.image.topics.byName(topic)?.partitions
+    assert(partitions?.some(({ isr }) => isr.length === 1) !== false, 'the copy is incomplete')
+    fleet.remove(restorer, 'process')
+    fleet.add()
+    await this.#runFor(1_000)
+    old.acked.length = 0
+    await this.#checkServes(old, all)
   }
 
   /** Resolves with the records so far, when a point has them. */
@@ -341,6 +382,7 @@ class Run {
     const scenario = { ...scenarioOf(this.#seed, 0), ...shape }
     const config = new Map([...configOf(scenario), ['klamm.demotion.enable', 'true']])
     config.delete('klamm.autopilot.replace.after.ms')
+    if (this.#copiesSlowly) config.set('klamm.autopilot.copy.bytes.per.second', '500000')
     const fleet = new Fleet(this.#world, scenario, config, this.#site(prefix, restores))
     // Only the first deploy of all has a permission to found a cluster. A restore needs none.
     if (this.#fleets.length > 0) fleet.bootstrapUntilMs = undefined

@@ -186,6 +186,7 @@ export class Fleet {
     const membership: Membership = new Membership({
       ...env,
       ...restoring,
+      startOver: restoring && (() => this.#startOver(instance, process)),
       join,
       generations,
       expect: this.#scenario.expect,
@@ -240,6 +241,13 @@ export class Fleet {
     instance.process = undefined
     this.node(slot).stop()
     return true
+  }
+
+  /** Outside the process, which cannot end itself. */
+  #startOver(instance: Instance, process: Process): void {
+    this.world.scheduler.after(0, () => {
+      if (instance.process === process) this.replaceDisk(instance.slot)
+    })
   }
 
   #behindFirewall(network: Network): Network {

@@ -3,10 +3,12 @@
 import { DiskMark } from '../../../packages/broker/src/backup/disk-mark.ts'
 import { NumberedObjects } from '../../../packages/broker/src/backup/numbered-objects.ts'
 import { WriterClaim } from '../../../packages/broker/src/backup/writer-claim.ts'
+import { Survivor } from '../../../packages/broker/src/disaster/core/survivor.ts'
 import { ClusterLease } from '../../../packages/broker/src/lease/cluster-lease.ts'
 import { ClusterRestore } from '../../../packages/broker/src/lease/cluster-restore.ts'
 import { Lease } from '../../../packages/broker/src/lease/lease.ts'
 import { MountCheck } from '../../../packages/broker/src/lease/mount-check.ts'
+import { Quorum } from '../../../packages/broker/src/quorum/quorum.ts'
 import { RestorePoint } from '../../../packages/broker/src/restore/restore-point.ts'
 import { AddressBook } from '../../../packages/node/src/peers/address-book.ts'
 import { OriginalWatch } from '../../../packages/node/src/peers/original-watch.ts'
@@ -76,6 +78,18 @@ export const copyMutations: readonly Mutation[] = [
     apply: () =>
       method(ClusterRestore.prototype, 'fill', () => async () => ({ clusterId: undefined })),
     hunt: huntAfter('lost', 'LEASE-6'),
+  },
+  {
+    name: 'cluster-waits-for-lost-restorer',
+    what: 'brokers without a complete copy keep the backup from being restored again',
+    apply: () => getter(Quorum.prototype, 'isDispensable', () => () => false),
+    hunt: huntAfter('interrupted', 'LEASE-6'),
+  },
+  {
+    name: 'cluster-is-recovered-from-standby',
+    what: 'a standby passes for a broker with records, and is recovered',
+    apply: () => method(Survivor.prototype, 'copyOf', () => () => 'complete'),
+    hunt: huntAfter('standby', 'REC-9'),
   },
   {
     name: 'cluster-leases-mount-point',

@@ -5,14 +5,20 @@
 import type { Clock, Logger, ObjectStore } from '@klamm/base/env'
 import { logIdOf } from '../partition/replica-id.ts'
 import { electionsMs } from '../quorum/controller-watch.ts'
-import { isRunning, type PeerStates, peerList, peerName } from '../quorum/peer-states.ts'
+import {
+  isRunning,
+  lacksRecords,
+  type PeerStates,
+  peerList,
+  peerName,
+} from '../quorum/peer-states.ts'
 import type { Quorum } from '../quorum/quorum.ts'
 import type { BrokerStores } from '../storage/broker-stores.ts'
 import { compareBackup } from './compare-backup.ts'
 import { type BackupComparison, type Gap, gapOf, gapText } from './core/gap.ts'
 import { hasAutopilot } from './core/new-metadata.ts'
 import { type SurvivingLog, Survivor } from './core/survivor.ts'
-import { partitionLosses } from './report.ts'
+import { isUselessSurvivor, partitionLosses } from './report.ts'
 
 /** The code that runs a broker, and can restart it. */
 export interface RecoveryHost {
@@ -40,7 +46,7 @@ export interface LiveRecoveryOptions {
 }
 
 export interface LivePlan extends ReturnType<typeof partitionLosses>, Gap {
-  /** Changes with the metadata and the losses. Empty if the broker has no metadata. */
+  /** Changes with the metadata and the losses. Empty if the broker has no data to recover. */
   readonly planId: string
   readonly image: Quorum['storedImage']
   readonly peers: PeerStates
@@ -127,7 +133,9 @@ export class LiveRecovery {
       new Survivor({ brokerId, directoryId, image, logOf, hasLostTail }),
     )
     const lost = report.losses.reduce((sum, { partitions }) => sum + partitions.length, 0)
-    const planId = image.features.size === 0 ? '' : `${brokerId}-${image.position.offset}-${lost}`
+    const isUseless =
+      image.features.size === 0 || isUselessSurvivor(report, lacksRecords(image, brokerId), backup)
+    const planId = isUseless ? '' : `${brokerId}-${image.position.offset}-${lost}`
     const gap = gapOf(brokerId, quorum.voterIds, { lastContactMs: quorum.lastContactMs, backup })
     const warnings = [gapText(brokerId, gap) ?? [], warningsOf(peers, hasAutopilot(image))].flat()
     return { ...report, ...gap, planId, image, peers, warnings }

@@ -9,6 +9,7 @@ import type { MetadataImage } from '../metadata/index.ts'
 import { replicaIdOf } from '../partition/replica-id.ts'
 import { storedContactMs } from '../quorum/last-contact.ts'
 import { encodeImage } from '../quorum/metadata-codec.ts'
+import { lacksRecords } from '../quorum/peer-states.ts'
 import { unfinishedRecoveryKey } from '../storage/broker-stores.ts'
 import { type MetaStore, openMetaStore } from '../storage/meta-store.ts'
 import { raftDirectoryId, raftEnvironment } from '../storage/raft/raft-state.ts'
@@ -27,7 +28,7 @@ import {
 import { hasAutopilot, newMetadata } from './core/new-metadata.ts'
 import { isTiered } from './core/tiers.ts'
 import { readDisk } from './read-disk.ts'
-import { type LossReport, lossReport } from './report.ts'
+import { isUselessSurvivor, type LossReport, lossReport } from './report.ts'
 
 export interface RecoveryReport extends LossReport, Gap {
   readonly clusterId: string
@@ -55,6 +56,8 @@ export class Recovery {
   readonly report: RecoveryReport
   /** The metadata of the new quorum. */
   readonly image: MetadataImage
+  /** Set if an operator must not be offered this recovery; see `isUselessSurvivor`. */
+  readonly isUseless: boolean
   readonly #repairs: readonly Repair[]
   /** Identifies the Raft state that the plan is based on. */
   readonly #basis: string
@@ -64,7 +67,9 @@ export class Recovery {
     image: MetadataImage,
     repairs: readonly Repair[],
     basis: string,
+    isUseless: boolean,
   ) {
+    this.isUseless = isUseless
     this.report = report
     this.image = image
     this.#repairs = repairs
@@ -126,7 +131,8 @@ export class Recovery {
       ...gap,
       ...lossReport(contents, repairs),
     }
-    return new Recovery(report, next, repairs, basisOf(raft))
+    const isUseless = isUselessSurvivor(report, lacksRecords(image, brokerId), backup)
+    return new Recovery(report, next, repairs, basisOf(raft), isUseless)
   }
 
   /**

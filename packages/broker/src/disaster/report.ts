@@ -9,6 +9,7 @@ import {
 import { offsetsTopic } from '../metadata/controller/topic-names.ts'
 import { shareStateTopic, type TopicImage, transactionsTopic } from '../metadata/index.ts'
 import { CoordinatorState, type Repair } from './core/coordinator-state.ts'
+import type { BackupComparison } from './core/gap.ts'
 import type { Copy, Survivor } from './core/survivor.ts'
 import type { DiskContents } from './read-disk.ts'
 
@@ -56,6 +57,20 @@ export function partitionLosses(
     )
   const partitionCount = topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
   return { partitionCount, losses, queues }
+}
+
+/**
+ * Whether a recovery would drop what the cluster has stored (REC-9): the disk has no record, as on
+ * a standby, or only the beginning of a first copy, which the backup surpasses.
+ */
+export function isUselessSurvivor(
+  { partitionCount, losses }: Pick<LossReport, 'partitionCount' | 'losses'>,
+  lacksRecords: boolean,
+  backup: BackupComparison,
+): boolean {
+  const missing = losses.flatMap(({ copy, partitions }) => (copy === 'missing' ? partitions : []))
+  const hasNothing = partitionCount > 0 && missing.length === partitionCount
+  return hasNothing || (lacksRecords && backup.state === 'newer')
 }
 
 export function lossReport(contents: DiskContents, repairs: readonly Repair[]): LossReport {

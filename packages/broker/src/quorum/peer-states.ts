@@ -110,7 +110,8 @@ export function mayBeCutOff({
 }
 
 /** A replica that is still being added may be empty. */
-export function lacksRecords({ topics }: MetadataImage, brokerId: number): boolean {
+export function lacksRecords({ topics, features }: MetadataImage, brokerId: number): boolean {
+  if (features.size === 0) return true
   const holds = ({ replicas, addingReplicas, isr }: PartitionImage): boolean =>
     isr.includes(brokerId) || (replicas.includes(brokerId) && !addingReplicas.includes(brokerId))
   return topics.size > 0 && ![...topics.values()].some(({ partitions }) => partitions.some(holds))
@@ -127,11 +128,14 @@ export function diagnose(states: PeerStates, lacksRecords = false): string {
     )
   }
   const missing = others.filter(each => !isRunning(each))
+  const giveWay =
+    'stop this instance, move its data directory away, and restore the backup if there is one. ' +
+    'It has no records, so a recovery from it would lose them all'
   if (missing.length === 0) {
     return (
       'no controller is elected, although all known brokers respond; check that they can connect ' +
       `to ${peerName(self)} and to each other. A voter with an empty data directory does not ` +
-      'count: if the disks of most voters are lost, run `klamm recover`'
+      `count: if the disks of most voters are lost, ${lacksRecords ? giveWay : 'run `klamm recover`'}`
     )
   }
   // A broker that stopped early does not know who got the votes after it.
@@ -150,7 +154,7 @@ export function diagnose(states: PeerStates, lacksRecords = false): string {
       ? `recover from ${peerList(running)} unless their logs say this too; else `
       : ''
   const ifLost = lacksRecords
-    ? `${first}stop this instance, move its data directory away, and restore the backup if there is one. It has no records, so a recovery from it would lose them all`
+    ? first + giveWay
     : `keep this instance running and use \`klamm recover${target}\``
   return `no controller is elected, because ${needed}: ${cause}; ${remedy}, or, if those are lost, ${ifLost}`
 }

@@ -217,9 +217,20 @@ export class Quorum implements MetadataService, AsyncDisposable {
     return hasGap ? this.image : this.#loader.imageWith(entries)
   }
 
-  /** Whether the cluster has partitions, and this broker no complete replica of any. */
+  /** Whether this broker has no metadata, or no complete replica of any of the partitions. */
   get lacksRecords(): boolean {
     return lacksRecords(this.storedImage, this.status.id.nodeId)
+  }
+
+  /**
+   * Whether the cluster could not continue from this broker: it has no vote, and no records, or
+   * is still receiving its first copy from the only voter.
+   */
+  get isDispensable(): boolean {
+    const { nodeId } = this.status.id
+    const { voterIds } = this
+    const isCopying = storedAutopilot(this.storedImage).roles?.needed.includes(nodeId) === true
+    return !voterIds.includes(nodeId) && (this.lacksRecords || (isCopying && voterIds.length === 1))
   }
 
   /** Connects to every other broker that this one knows of. Rejects only if `signal` aborts. */

@@ -156,10 +156,15 @@ function choose(survivors: readonly Survivor[], brokerId: number | undefined): S
     each => each.planId !== '' && each.brokerId === (brokerId ?? each.brokerId),
   )
   if (best !== undefined) return best
+  const ids = [...new Set(survivors.map(each => each.brokerId))].sort((a, b) => a - b)
+  if (brokerId !== undefined && !ids.includes(brokerId))
+    throw refusal(`broker ${brokerId} does not respond`)
+  if (survivors.some(({ planId }) => planId !== ''))
+    throw refusal(`broker ${brokerId} has no data of the cluster; choose another broker`)
   throw refusal(
-    brokerId === undefined
-      ? 'no broker that responds has data of the cluster'
-      : `broker ${brokerId} does not respond, or has no data of the cluster`,
+    'no broker that responds has data of the cluster, so a recovery would drop all jobs and ' +
+      `records. If the other disks are lost, stop broker ${ids.join(', ')}, move the data ` +
+      'directory away, and restore the backup',
   )
 }
 

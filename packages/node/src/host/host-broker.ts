@@ -29,7 +29,12 @@ import { generationFile, repairGenerationFile } from '../directory/generation.ts
 import { keepPrivate } from '../directory/private-directory.ts'
 import { adoptRestoredBroker } from '../directory/restored.ts'
 import { systemResolve } from '../join/addresses.ts'
-import { Membership, type OpenMember, type Place } from '../join/membership.ts'
+import {
+  Membership,
+  type MembershipOptions,
+  type OpenMember,
+  type Place,
+} from '../join/membership.ts'
 import { peerProber } from '../join/probe-peers.ts'
 import type { NodeState } from '../metrics/health.ts'
 import { nodeReport } from '../metrics/node-report.ts'
@@ -96,6 +101,8 @@ export class HostBroker {
   #leased: LeasedHost | undefined
   /** Set for one of several instances with `backup.restoreIfEmpty`. */
   #restoring: RestoringCluster | undefined
+  #startOver: (() => void) | undefined
+  #tellIds: (() => void) | undefined
   #tellRegistryPort: (() => void) | undefined
   #watchHandOver: (() => void) | undefined
   #restoreWatch: RestoreWatch | undefined
@@ -146,6 +153,7 @@ export class HostBroker {
   /** Calls `tell` as soon as the broker has its ids, which may be now. */
   onIds(tell: (ids: HostIds) => void): void {
     const tellIds = (): void => this.ids && tell(this.ids)
+    this.#tellIds = tellIds
     if (this.ids !== undefined) tellIds()
     else this.#opened.then(tellIds, tellIds)
   }
@@ -257,9 +265,23 @@ export class HostBroker {
       const { restoringCluster, checkPreviewsCluster } = await import('./restoring-cluster.ts')
       const checkCluster = (id: string): Promise<void> => checkPreviewsCluster(wanted, id)
       if (backup === undefined) return await this.#open(settings, { ...options, checkCluster })
-      this.#restoring = await restoringCluster(settings, backup, this.#log, it => this.#fail(it))
+      const prepare = async (): Promise<void> => {
+        this.#restoring = await restoringCluster(settings, backup, this.#log, it => this.#fail(it))
+      }
+      await prepare()
       // A one-off process only joins, because its end would take a restored cluster with it.
       const expect = marksFor(backup, settings.marks).oneOff ? undefined : settings.expect
+      this.#startOver = () => {
+        const keepsCopy = this.#broker?.hasVoteOrRecords === true
+        this.#restart({ ...settings, expect }, options, async () => {
+          await this.#restoring?.lease[Symbol.asyncDispose]()
+          await (await import('../directory/leased.ts')).discardData(
+            settings.dataDirectory,
+            keepsCopy,
+          )
+          await prepare()
+        })
+      }
       return await this.#open({ ...settings, expect }, options)
     }
     if (backup === undefined || backup.lease === false) return await this.#open(settings, options)
@@ -288,6 +310,7 @@ export class HostBroker {
   async #reopen(settings: BrokerSettings, options: HostBrokerOptions): Promise<void> {
     await this.#open(settings, options)
     await this.#opened
+    this.#tellIds?.()
     this.#tellRegistryPort?.()
     this.#watchHandOver?.()
   }
@@ -304,7 +327,9 @@ export class HostBroker {
       await between()
       if (!signal.aborted) await this.#reopen(settings, options)
     }
-    this.#restarted = restart().catch(error => this.#fail(error))
+    this.#restarted = restart().catch(error => {
+      if (error !== signal.reason) this.#fail(error)
+    })
   }
 
   #newRecovery(settings: BrokerSettings, options: HostBrokerOptions): RecoveryRestart {
@@ -335,7 +360,7 @@ export class HostBroker {
       settings,
       options,
       lease,
-      this.#restoring,
+      this.#restoring && { ...this.#restoring, startOver: this.#startOver },
       this.#recovery,
       this.#notices,
       onFailure,
@@ -384,7 +409,7 @@ export class HostBroker {
   /** Why the broker is not ready, if it is waiting for other brokers. */
   #waitingFor(): string | undefined {
     if (this.#broker?.isServing) return undefined
-    if (this.#broker === undefined && this.#restarted !== undefined)
+    if (this.#broker === undefined && this.#restarted !== undefined && this.ids !== undefined)
       return 'it is restarting for the recovery of the cluster'
     const { peers, waitingFor } = this.#membership
     const refusal = peers?.moves.ownRefusal
@@ -424,7 +449,7 @@ async function membershipOf(
   settings: BrokerSettings,
   options: HostBrokerOptions,
   lease: BrokerOptions['lease'],
-  restoring: RestoringCluster | undefined,
+  restoring: (RestoringCluster & Pick<MembershipOptions, 'startOver'>) | undefined,
   recovery: RecoveryRestart,
   withHost: (own: readonly CodedNotice[]) => readonly CodedNotice[],
   onFailure: (error: unknown) => void,

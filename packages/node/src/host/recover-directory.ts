@@ -97,6 +97,12 @@ async function planOf(
     throw new ConfigError(`${location} holds the backup of another cluster (${point.clusterId})`)
   }
   const recovery = Recovery.plan(data, point?.image, point ?? compared)
+  if (recovery.isUseless) {
+    throw new ConfigError(
+      `${directory} has no copy of the cluster's records, so a recovery from it would drop them ` +
+        'all: recover from the disk of a broker that stored data, or run "klamm restore"',
+    )
+  }
   const file = generationFile(directory)
   const { lineage, fencedBy } = file.read()
   const generation = generationOf(lineage) + 1

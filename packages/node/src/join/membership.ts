@@ -59,6 +59,8 @@ export interface MembershipOptions extends SurveyEnv {
   /** Both are set with `backup.restoreIfEmpty`. The caller disposes of the lease. */
   readonly restore?: ClusterRestore | undefined
   readonly lease?: ClusterLease | undefined
+  /** Restarts the instance with an empty directory. Set only with `backup.restoreIfEmpty`. */
+  readonly startOver?: (() => void) | undefined
   /** What to do if all disks are lost, for an instance that finds no cluster. */
   readonly adviceOnLoss?: string | undefined
   readonly onFailure: (error: unknown) => void

@@ -9,6 +9,7 @@ import { isLater } from '../peers/fence.ts'
 import { greet } from '../peers/fence-watch.ts'
 import type { TcpAddress } from '../peers/guest.ts'
 import type { PeerHosts } from '../peers/peer-hosts.ts'
+import { areVotersReplaced } from './core/formation.ts'
 import type { Identity } from './newcomer.ts'
 import { servingOriginal } from './recovered-copy.ts'
 import { addressesOf, type Seen, type SurveyEnv, survey } from './survey.ts'
@@ -19,9 +20,14 @@ export interface PeerDiscoveryOptions extends SurveyEnv {
   readonly identity: Identity
   readonly lineage: Lineage
   readonly peers: Pick<PeerHosts, 'list' | 'learn' | 'report' | 'exchangeGreetings'>
-  readonly quorum: Pick<Broker['quorum'], 'controllerId' | 'leaderReported'>
+  readonly quorum: Pick<
+    Broker['quorum'],
+    'controllerId' | 'leaderReported' | 'noController' | 'isDispensable' | 'voterIds'
+  >
   readonly random: Random
   readonly log: Logger
+  /** See `MembershipOptions`. */
+  readonly startOver?: (() => void) | undefined
 }
 
 /** How often the member checks that it has a controller, and looks for one if not, in ms. */
@@ -135,5 +141,18 @@ export class PeerDiscovery {
     if (wasAlone && this.warning !== undefined) log.error(this.warning)
     // The greeting fences the earlier of two generations, and stops the later of two with one id.
     await greet(this.#options, rivals, signal)
+    this.#giveWay(seen)
+  }
+
+  /** A member that the cluster cannot continue from must not prevent a restore (LEASE-6). */
+  #giveWay(seen: readonly Seen[]): void {
+    const { quorum, startOver, log } = this.#options
+    if (startOver === undefined || quorum.noController === undefined) return
+    if (!areVotersReplaced(quorum.voterIds.length, seen) || !quorum.isDispensable) return
+    log.warn(
+      'empty instances have replaced the voters, and this broker has no complete copy: it starts ' +
+        'again with an empty data directory, so that the backup can be restored',
+    )
+    startOver()
   }
 }

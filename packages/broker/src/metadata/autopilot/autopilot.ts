@@ -97,12 +97,12 @@ export class Autopilot {
     const { members, lastId } = withLastStaying(present, current, [...holders, ...voterIds])
     const most = config.dataBrokers
     const data = chooseDataBrokers({ members: [...members.values()], current, holders, most })
-    const wanted = wantedVoters(members, data.ids, voterIds)
     const hasTopics = image.topics.size > 0
     const { nowMs } = input
     const arrivals = this.#deployWindow.arrivals({ before, members, config, hasTopics, nowMs })
     const successors = successorsOf(arrivals, members, config).map(({ id }) => id)
     const work = this.#work(state, { members, data: data.ids, successors })
+    const wanted = wantedVoters(members, data.ids, voterIds, work.hasSoleCopies)
     if (work.copying.size === 0) this.#deployWindow.copied(arrivals, nowMs)
     const round = { ...input, state, config, members, data, voterIds, wanted, arrivals, work }
     const plan = this.#planOf(round, lastId)

@@ -12,6 +12,8 @@ import { fullReplication } from './topic-policy.ts'
 export interface Repair {
   /** Whether replicas are being copied or removed, or wait for their turn. */
   isBusy: boolean
+  /** Whether a partition that is to be replicated has yet to get its second in-sync replica. */
+  hasSoleCopies: boolean
   /** The data brokers that lack a replica of a partition with too few replicas in sync. */
   readonly needed: Set<number>
   /** The new brokers that lack a replica without which the older brokers must not stop. */
@@ -27,6 +29,7 @@ export interface Repair {
 export function repair(layout: Layout): Repair {
   const result: Repair = {
     isBusy: false,
+    hasSoleCopies: false,
     needed: new Set(),
     copying: new Set(),
     draining: new Set(),
@@ -41,7 +44,9 @@ export function repair(layout: Layout): Repair {
     if (obstacle === undefined) {
       result.isBusy = true
       for (const id of outs) result.draining.add(id)
-      for (const id of neededFor(layout, place)) result.needed.add(id)
+      const needed = neededFor(layout, place)
+      for (const id of needed) result.needed.add(id)
+      result.hasSoleCopies ||= needed.length > 0 && place.partition.isr.length === 1
     } else if (obstacle !== nothingToDo) block(result, place, outs, obstacle)
     repairStandbys(layout, place, result)
   }

@@ -26,11 +26,15 @@ const maxLagEntries = 100
 /**
  * Three voters or one. Two would tolerate no failure, and double the chance of one. If so many
  * brokers stop that three voters would lose their majority, the vote goes to one that stays.
+ *
+ * The only voter stays alone while there are `hasSoleCopies`. A quorum that outlived it would have
+ * offline partitions for good, and would keep the backup from being restored.
  */
 export function wantedVoters(
   members: Members,
   data: readonly number[],
   voterIds: readonly number[],
+  hasSoleCopies: boolean,
 ): readonly number[] {
   const all = [...members.values()]
   const isData = ({ id }: Member) => data.includes(id)
@@ -60,6 +64,9 @@ export function wantedVoters(
   const three = data.length >= 3 ? choose(3, all.filter(mayVote)) : []
   const isStopping = three.some(({ isActive, intent }) => isActive && intent !== 'stay')
   const isDoomed = isStopping && three.filter(stays).length < 2
+  const isEarly =
+    hasSoleCopies && voterIds.length === 1 && three.some(each => votes(each) && stays(each))
+  if (isEarly) return voterIds
   if (three.length === 3 && !isDoomed) return three.map(({ id }) => id)
   // A sole voter that is silent for a moment keeps its vote: it is the leader that plans this.
   const isSole = (each: Member) => voterIds.length === 1 && votes(each) && !isGoing(each)

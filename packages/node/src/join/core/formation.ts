@@ -161,6 +161,17 @@ export function rankOf(
   return (isPermitted ? permittedRank : 1) + (isListed ? 1 : 0)
 }
 
+/**
+ * Whether the voters of a member without a controller seem to have been replaced: there is an empty
+ * instance for each, and no member knows a controller.
+ */
+export function areVotersReplaced(voterCount: number, sightings: readonly Sighting[]): boolean {
+  const answers = sightings.map(({ answer }) => answer)
+  const empty = new Set(answers.flatMap(each => (each.kind === 'newcomer' ? each.token : [])))
+  const isLed = answers.some(each => each.kind === 'member' && each.controller !== undefined)
+  return !isLed && empty.size >= Math.max(1, voterCount)
+}
+
 function joinStep<S extends Sighting>(sightings: readonly S[]): Step<S> {
   const members = sightings.flatMap(sighting => {
     const { answer } = sighting
