@@ -20,10 +20,10 @@ export const autopilotConfigs = {
   },
   'klamm.autopilot.deploy.window.ms': {
     type: 'long',
-    default: '7200000',
+    default: '9223372036854775807',
     min: 0,
     update: 'clusterOnly',
-    doc: 'How long new brokers keep their standby replicas if the older brokers stay. With 0, new brokers get none, and are ready without them.',
+    doc: 'How long new brokers keep their standby replicas if the older brokers stay. By default they keep them. With 0, new brokers get none, and are ready without them.',
   },
   'klamm.autopilot.enable': {
     type: 'boolean',

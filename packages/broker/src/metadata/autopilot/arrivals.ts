@@ -1,6 +1,6 @@
 // Which brokers are new. A deploy and a scale-out begin alike, so any new broker may be about to
-// replace all older ones. The newest get a replica of everything, until it is clear that the older
-// ones stay (docs/internals/design/scaling.md#standby-replicas).
+// replace all older ones. The newest get a replica of everything, and keep it unless a user has limited
+// the deploy window (docs/internals/design/scaling.md#standby-replicas).
 
 import { assert } from '@klamm/base'
 import type { AutopilotConfig } from '../../config/autopilot-config.ts'
@@ -23,7 +23,10 @@ export class DeployWindow {
 
   /** When `arrivals` must be called again. */
   endMs({ deployWindowMs }: AutopilotConfig): number | undefined {
-    return this.#copiedSinceMs === undefined ? undefined : this.#copiedSinceMs + deployWindowMs
+    if (this.#copiedSinceMs === undefined) return undefined
+    return deployWindowMs >= Number.MAX_SAFE_INTEGER
+      ? undefined
+      : this.#copiedSinceMs + deployWindowMs
   }
 
   arrivals({ before, members, config, hasTopics, nowMs }: ArrivalInput): Arrivals {

@@ -8,7 +8,7 @@ const range = (first: number, count: number) => Array.from({ length: count }, (_
 const copying = expect.stringContaining('so that the older instances may stop')
 
 /** Brokers from 1 to `count` at rest, with the topics `orders`, `single` and `placed`. */
-function clusterOf(count: number, configs: Record<string, string | number> = {}) {
+function clusterOf(count: number, configs: Record<string, string | number | undefined> = {}) {
   const cluster = new PilotedCluster({
     [windowConfig]: windowMs,
     'klamm.autopilot.expected.brokers': count,
@@ -86,6 +86,18 @@ test('if the old brokers stay, the standby replicas go when the window after the
   cluster.run(5_000)
   expect(['orders', 'single', 'placed'].map(name => cluster.replicasOf(name))).toEqual(before)
   expect(cluster.image.configs.of('broker', standbyResource).size).toBe(0)
+})
+
+test('by default the new brokers keep their copies, however long the old ones stay', () => {
+  const cluster = clusterOf(3, { [windowConfig]: undefined })
+  cluster.up([4, 5, 6])
+  cluster.run(20_000)
+  cluster.create('later')
+  cluster.nowMs += 365 * 86_400_000
+  cluster.run(20_000)
+  expect(cluster.plan().wakeMs).toBeUndefined()
+  for (const name of ['orders', 'later'])
+    expect(cluster.partition(name).isr.toSorted()).toEqual([1, 2, 3, 4, 5, 6])
 })
 
 test('a broker is not ready before its metadata shows that it serves', () => {

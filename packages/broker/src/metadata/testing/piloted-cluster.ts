@@ -39,12 +39,14 @@ export class PilotedCluster extends TestCluster {
   readonly #disks = new Map<number, string>()
   readonly #heardMs = new Map<string, number>()
 
-  /** Without a deploy window, unless `configs` have one. */
-  constructor(configs: Readonly<Record<string, string | number>> = {}) {
+  /** Without a deploy window, unless `configs` have one, or undefined for the default. */
+  constructor(configs: Readonly<Record<string, string | number | undefined>> = {}) {
     const all = Object.entries({ 'klamm.autopilot.enable': 'true', [windowConfig]: 0, ...configs })
-    const staticConfigs = new Map(all.map(([name, value]) => [name, `${value}`]))
+    const staticConfigs = new Map(
+      all.flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`] as const])),
+    )
     super({ staticConfigs, sessionTimeoutMs: 3_000 })
-    this.#windowMs = Number(staticConfigs.get(windowConfig))
+    this.#windowMs = Number(staticConfigs.get(windowConfig) ?? Number.POSITIVE_INFINITY)
     this.useAllFeatures()
   }
 
