@@ -5,6 +5,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
+import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-ports.ts'
@@ -105,6 +106,26 @@ test('a cluster is recovered from one disk, and its old members are fenced', asy
     'three voters',
   )
 }, 240_000)
+
+test('a directory without records is refused', async () => {
+  const [root, port] = [temporaryDirectory(), await freePorts(2)]
+  const common = { mode: 'inline', logLevel: 'silent', env: {} } as const
+  const member = { cluster: '4kq2Jt0hQ3GmDq0mVvY0dw', voters: `1@127.0.0.1:${port}` }
+  const open = (id: number) => {
+    const peers = { listen: `127.0.0.1:${port + id - 1}` }
+    return startBroker({ ...common, ...member, id, peers, dataDirectory: join(root, `${id}`) })
+  }
+  {
+    await using voter = await open(1)
+    await (await voter.client().queue('mail')).add('send', 'kept')
+    await using bare = await open(2)
+    await bare.ready()
+  }
+  expect(await klamm('recover', join(root, '2'), '--yes')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('a recovery from it would drop them all'),
+  })
+})
 
 test('a directory without a broker is refused', async () => {
   for (const path of [directory, join(directory, 'missing'), import.meta.filename]) {
