@@ -48,7 +48,7 @@ export class FoundingPermission {
   }
 
   get hasExpired(): boolean {
-    return Number.isFinite(this.#endMs) && !this.isGiven
+    return Number.isFinite(this.#endMs) && this.#options.clock.monotonicMs() >= this.#endMs
   }
 
   /** Call it for each request of `klamm cluster init`. */
