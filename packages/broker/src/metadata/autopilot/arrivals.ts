@@ -1,6 +1,6 @@
 // Which brokers are new. A deploy and a scale-out begin alike, so any new broker may be about to
-// replace all older ones. The newest get a replica of everything, and keep it unless a user has limited
-// the deploy window (docs/internals/design/scaling.md#standby-replicas).
+// replace all older ones. The newest get a replica of everything, and keep it unless a user has
+// limited the deploy window (docs/internals/design/scaling.md#standby-replicas).
 
 import { assert } from '@klamm/base'
 import type { AutopilotConfig } from '../../config/autopilot-config.ts'
