@@ -31,7 +31,13 @@ test.each([
     advertised: at('copy'),
     identity: { clusterId: 'c', brokerId: 1 },
     lineage: 'abcdefgh',
-    quorum: { controllerId: 1, leaderReported() {} },
+    quorum: {
+      controllerId: 1,
+      noController: undefined,
+      isDispensable: false,
+      voterIds: [1],
+      leaderReported() {},
+    },
   })
   void discovery.run(new AbortController().signal)
   await world.scheduler.runFor(10_000)
