@@ -38,6 +38,7 @@ const slowSimulations: Readonly<Record<string, readonly string[]>> = {
   bullmq: ['simulation'],
   clients: ['bench'],
   copies: ['self-restore', 'silence', 'simulation'],
+  deaths: ['simulation'],
   costs: ['budgets'],
   definitions: ['deploys'],
   disaster: ['disaster'],

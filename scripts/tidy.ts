@@ -55,6 +55,8 @@ const bannedGlobals: readonly Rule[] = [
     'packages/cli/src/bench/report.ts',
     'packages/client/src/kafkajs/logger.ts',
     // These restore the Dates in a job's data, and test that.
+    'test/simulation/queue/define/on-failure.test.ts',
+    'test/simulation/queue/working/delayed-error.test.ts',
     'packages/client/src/{define/stored-values,define/*.test,serde/validation,serde/plain-json*}.ts',
     'test/simulation/queue/define/define-queue.test.ts',
     'packages/client/src/queue/{errors/error-copies,steps/stored-errors.test}.ts',

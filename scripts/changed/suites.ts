@@ -31,6 +31,7 @@ export const areas: readonly Area[] = [
   [['client/{define,deploy-check,queue/steps}/**', 'testing/check-deploy/**'], 'sim:builds'],
   [['client/queue/steps/**', 'broker/jobs/**/*step*'], 'long --full --only steps'],
   [['broker/retention/**', 'broker/jobs/**/*{result,retention,trimming}*'], 'sim:keeping'],
+  [['*/**/*failure-{jobs,runs}*', 'client/define/on-failure*'], 'long --full --only deaths'],
   [['*/**/bullmq/**'], 'sim:bullmq'],
   [
     ['broker/{backup,restore,lease}/**', 'node/objects/**'],

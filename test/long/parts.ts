@@ -67,6 +67,7 @@ const seededFiles: readonly Row[] = [
   ['steps-operator', 'test/simulation/steps/operator', [3, 0, 5]],
   ['steps-limiters', 'test/simulation/steps/held-slots', [5, 0, 31]],
   ['unknown-names', 'test/simulation/jobs/unknown-names', [3, 0, 10]],
+  ['deaths', 'test/simulation/deaths/simulation', [2, 0, 30]],
   ['rebalances', 'test/simulation/rebalances/patterns', [5, 0, 24]],
   ['handler-failures', 'test/simulation/handler-failures/handler-failures', [4, 0, 30]],
   ['warnings', 'test/simulation/warnings/warnings', [2, 0, 20]],

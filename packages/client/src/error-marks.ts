@@ -4,6 +4,9 @@
 /** Of an `UnrecoverableError`. */
 export const unrecoverableKey = Symbol.for('klamm.unrecoverable')
 
-/** A `RetryAfterError` has one of these two. */
+/** A `RetryAfterError` or a `DelayedError` has one of these two. */
 export const retryDelayKey = 'klamm.retryAfterMs'
 export const retryTimeKey = 'klamm.retryAt'
+
+/** Of a `DelayedError`. */
+export const keepsAttemptKey = 'klamm.keepsAttempt'

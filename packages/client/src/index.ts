@@ -198,7 +198,7 @@ export type {
 } from './producer/transaction/transaction.ts'
 export type { DeadLetterSelection, DeadLetters } from './queue/backend/dead-letters.ts'
 export { UnrecoverableError } from './queue/errors/errors.ts'
-export { RetryAfterError } from './queue/errors/retry-after.ts'
+export { DelayedError, RetryAfterError } from './queue/errors/retry-after.ts'
 export type { Outbox } from './queue/outbox/outbox.ts'
 export { outboxTableSql } from './queue/outbox/table.ts'
 export type { Queue } from './queue/queue.ts'

@@ -64,8 +64,13 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly is: 'released'
       /** The handler was never called, so the claim does not count towards rate limits. */
       readonly isUnstarted?: boolean | undefined
-      /** The job is delayed for this long, and others pass it. */
+      /**
+       * The job is delayed for this long, and others pass it unless they have its order key.
+       * Without `isUnstarted` and `held`, its handler has asked for that.
+       */
       readonly delayMs?: number | undefined
+      /** With a delay that the handler has asked for: as for `failed`. */
+      readonly repeats?: readonly number[] | undefined
       /**
        * Why no worker with this `build` can run the job: it has no `handler` for its name. The
        * job waits for another build, and `delayMs` applies only if the store cannot record that.

@@ -33,6 +33,12 @@ export function stepStartOf(step: StepStart): StepStart {
   return { name, after, gapMs, code, outer, outerAfter, around, namesakes }
 }
 
+/**
+ * The `error` of a `StepFailure` whose `backoff` is the delay of a `DelayedError`, and uses none of
+ * the step's attempts. It is no field of its own, because earlier releases refuse unknown ones.
+ */
+export const delayedStepError = 'the step has asked to run later'
+
 export interface StepFailure {
   readonly error: string
   /** What the worker needs to throw the error again. The store does not read it. */

@@ -3,6 +3,7 @@
 // fields are left out, never null.
 
 export * from './job-claims.ts'
+export * from './job-failures.ts'
 export * from './job-fields.ts'
 export * from './job-operations.ts'
 export * from './job-queries.ts'

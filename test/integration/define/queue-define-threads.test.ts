@@ -2,7 +2,7 @@
 
 import { BroadcastChannel } from 'node:worker_threads'
 import { expect, onTestFinished, test } from 'vitest'
-import { pages } from '../queue-handlers/defined.ts'
+import { failures, pages } from '../queue-handlers/defined.ts'
 import { testCluster } from '../test-cluster.ts'
 
 test('a thread has the schemas, middleware, defaults and serializer of its definition', async () => {
@@ -28,6 +28,9 @@ test('a thread has the schemas, middleware, defaults and serializer of its defin
   await expect((await queue.add('wrong')).waitUntilFinished()).rejects.toThrow(
     'completed, but the result of job wrong',
   )
+  await queue.add('later', new Date(0))
+  const death = { data: new Date(0), message: expect.stringContaining('7') }
+  await expect.poll(() => failures).toEqual([death])
   expect(await queue.getJob(unknown.id)).toMatchObject({ attemptsMade: 0 })
   await expect(queue.worker(module, { use: [] })).rejects.toThrow('pass use to threadHandler')
   const plain = queue.worker(new URL('../queue-handlers/socket-output.ts', import.meta.url))

@@ -2,11 +2,12 @@
 
 import { Buffer } from 'node:buffer'
 import { BroadcastChannel, isMainThread } from 'node:worker_threads'
-import { defineMiddleware, defineQueue, RetryAfterError } from '@klamm/client/queue'
+import { DelayedError, defineMiddleware, defineQueue, RetryAfterError } from '@klamm/client/queue'
 import { z } from 'zod'
 
 const url = z.instanceof(URL)
 const expired = new Set<number>()
+export const failures: object[] = []
 
 export const pages = defineQueue('pages', {
   attempts: 2,
@@ -23,7 +24,9 @@ export const pages = defineQueue('pages', {
     flaky: { data: z.int().refine(n => !expired.has(n)) },
     keyed: { data: z.object({}).transform(() => ({ key: 'key' })) },
     wrong: { result: z.int() },
+    later: { data: z.date(), options: { attempts: 1 } },
   },
+  onFailure: ({ data }, { message }) => failures.push({ data, message }),
 })
 
 const noting = defineMiddleware(async (job, _context, next) => {
@@ -53,6 +56,14 @@ export default pages.threadHandler(
     },
     keyed: job => job.data.key,
     wrong: () => 0.5,
+    async later(job, { step }) {
+      let isFirstRun = false
+      await step.run('first', () => {
+        isFirstRun = true
+      })
+      if (isFirstRun) throw new DelayedError('1ms')
+      process.exit(job.attemptsMade + 7)
+    },
   },
   { use: [noting] },
 )

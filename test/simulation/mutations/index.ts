@@ -13,6 +13,7 @@ import { consensusMutations } from './consensus.ts'
 import { consumerGroupMutations } from './consumer-groups.ts'
 import { copyMutations } from './copies.ts'
 import { crashingJobMutations } from './crashing-jobs.ts'
+import { deathMutations } from './deaths.ts'
 import { definitionMutations } from './definitions.ts'
 import { diskMutations } from './disks.ts'
 import { erasureMutations } from './erasure.ts'
@@ -95,6 +96,7 @@ export const mutations: readonly Mutation[] = [
   ...erasureMutations,
   ...keyStateMutations,
   ...workerMutations,
+  ...deathMutations,
   ...sagaMutations,
   ...exactStepMutations,
   ...workflowMutations,

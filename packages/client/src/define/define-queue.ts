@@ -19,6 +19,7 @@ import { perProcess } from '../simulation-link.ts'
 import { deployLink, pendingInDryRun, type QueueCode, unlessDryRun } from './deploy-link.ts'
 import { forwarded } from './forwarded.ts'
 import { JobKind } from './job-kind.ts'
+import { checkOnFailure } from './on-failure.ts'
 import { bindTo, type Client, clientFrom, Opener } from './opening.ts'
 import { buildOf, definedSchedulers } from './schedulers.ts'
 import { dataOption, serdeOver } from './serdes.ts'
@@ -38,6 +39,7 @@ type Schema = StandardSchemaV1 | undefined
 const optionNames = [
   'defaults',
   'jobs',
+  'onFailure',
   'schedulers',
   'state',
   'output',
@@ -104,6 +106,7 @@ export function definitionOf(
     errors,
     schemaWait,
     sendTimeout,
+    onFailure,
     ...settings
   } = rest
   const replay = { removedSteps, errors }
@@ -111,6 +114,7 @@ export function definitionOf(
   const options = { ...inMs<QueueOptions>(settings), [retentionWarnings]: shortRetentions(given) }
   checkQueueOptions(options)
   checkJobs(jobs)
+  checkOnFailure(onFailure)
   const client = unlessDryRun(own === undefined ? defaultClient : clientFrom(own))
   const target = {
     name,
@@ -147,8 +151,8 @@ export function definitionOf(
     async *output(...args) {
       yield* (await open()).output(...args)
     },
-    ...workersOf(target, kinds, values, client, opener, replay, schemaWaitMs),
-    [deployLink]: code,
+    ...workersOf(code, client, opener, onFailure),
+    [deployLink]: { ...code, hasOnFailure: onFailure !== undefined },
     open: () => open(),
     close: options => opener().close(options),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),

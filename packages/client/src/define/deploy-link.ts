@@ -18,6 +18,7 @@ export interface QueueCode {
   readonly values: QueueValues
   readonly replay: ReplayOptions
   readonly schemaWaitMs: number | undefined
+  readonly hasOnFailure: boolean
   readonly schedulers: DefinedSchedulers | undefined
   readonly data?: Serde<unknown> | undefined
   readonly subscriber?: Declared & { readonly unnamed: string | undefined }

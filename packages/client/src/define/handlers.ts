@@ -3,6 +3,7 @@
 import { transient } from '@klamm/base'
 import { invalid } from '../errors.ts'
 import { formatValue, mustBe } from '../option-checks.ts'
+import { unknownJobDelayMs } from '../queue/common/limits.ts'
 import {
   type JobLink,
   jobLink,
@@ -27,9 +28,6 @@ import type {
   WorkerMiddleware,
 } from './types.ts'
 import { restoredFrom, type Values } from './values.ts'
-
-/** The delay of a job with an unknown name, if its store cannot keep it waiting. */
-const unknownJobDelayMs = 5_000
 
 /** Returns `middleware`, with the type of the context that it passes to `next`. */
 export function defineMiddleware<Added = unknown, Needed = unknown>(
@@ -104,10 +102,7 @@ export function handlerOf(
   }
   const run: JobHandler = async (job, base) => {
     try {
-      if (kind.beforeRun !== undefined) await kind.beforeRun(job)
-      const text = exactTextOf(job.data)
-      if (text) Object.assign(job, { data: await kind.data.withExactNumbers(job.data, text) })
-      Object.assign(job, { data: await readInRun(kind.data, job.data, runOf(base)) })
+      await readData(kind, job, runOf(base))
     } catch (error) {
       // A schema that has thrown, as for a failed query, may pass in the next attempt.
       const isInvalid = hasCode(error, 'ERR_SERIALIZATION')
@@ -133,6 +128,14 @@ export function handlerOf(
     }
   }
   return withSource(run, [handler, ...use])
+}
+
+/** Replaces the job's data with the output of its schema. */
+export async function readData(kind: JobKind, job: Job, run: RunLink | undefined): Promise<void> {
+  if (kind.beforeRun !== undefined) await kind.beforeRun(job)
+  const text = exactTextOf(job.data)
+  if (text) Object.assign(job, { data: await kind.data.withExactNumbers(job.data, text) })
+  Object.assign(job, { data: await readInRun(kind.data, job.data, run) })
 }
 
 /** A schema rejects a stored value. Another attempt would not help, but another build may. */

@@ -2,7 +2,7 @@
 // It repeats the queue's types, which the declaration files of its users must be able to name.
 
 export { UnrecoverableError } from '../queue/errors/errors.ts'
-export { RetryAfterError } from '../queue/errors/retry-after.ts'
+export { DelayedError, RetryAfterError } from '../queue/errors/retry-after.ts'
 export type { Queue } from '../queue/queue.ts'
 export type { SubscriptionInfo } from '../queue/setup/subscriptions.ts'
 export type { Duration, DurationIn, WithDurations } from '../queue/types/duration-types.ts'
@@ -55,6 +55,7 @@ export type {
   DefineTopicOptions,
   EventHandlerOf,
   EventOptions,
+  FailedEvent,
   PublishedEvent,
   SubscribeOptions,
   TopicDefinition,
@@ -72,6 +73,8 @@ export type {
   DefinedSteps,
   DefineQueueOptions,
   ExactSteps,
+  FailedJob,
+  FailureHandler,
   HandlerOf,
   InputOf,
   JobMiddleware,

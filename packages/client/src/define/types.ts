@@ -72,6 +72,11 @@ export interface DefineQueueOptions<
     Pick<QueueOptions, 'version' | 'outboxTable' | 'create'> {
   /** The queue's jobs, by name. */
   readonly jobs: Jobs
+  /**
+   * Called in a worker, at least once, for each job that becomes a dead letter, whatever the cause.
+   * If it throws, it is retried for about 2.5 hours.
+   */
+  readonly onFailure?: FailureHandler<NoInfer<FailedJobIn<Jobs>>> | undefined
   /** @internal Has no effect. */
   readonly defaults?: string | undefined
   /**
@@ -103,6 +108,44 @@ export interface DefineQueueOptions<
   /** Default: the test cluster or the broker of this process, which is started if necessary. */
   readonly client?: QueueClient | undefined
 }
+
+/** A job as it was when it died. After a test of `dataError`, its `name` narrows its `data`. */
+export type FailedJob<Data = unknown, Name = string> = FailedJobFields &
+  (
+    | {
+        readonly name: Name
+        readonly data: Data
+        readonly dataError?: undefined
+        readonly rawData?: undefined
+      }
+    | {
+        readonly name: string
+        readonly data: undefined
+        /** Why `data` is missing: it is invalid, cannot be decoded, or has no handler here. */
+        readonly dataError: string
+        /** The data without its schema. Undefined if it cannot be decoded. */
+        readonly rawData: unknown
+      }
+  )
+
+/** What every `FailedJob` has. */
+export interface FailedJobFields
+  extends Pick<Job, 'id' | 'key' | 'group' | 'headers' | 'timestamp'> {
+  readonly queueName: string
+  /** The number of its failed attempts. */
+  readonly attemptsMade: number
+  /** When it became a dead letter, in ms since the epoch. With `id`, it names one death. */
+  readonly failedAt: number
+}
+
+/** The option `onFailure`. `signal` aborts as that of a job's handler does. */
+export type FailureHandler<Failed = FailedJob> = (
+  job: Failed,
+  error: Error,
+  context: { readonly signal: AbortSignal },
+) => unknown
+
+type FailedJobIn<Jobs> = { [Name in keyof Jobs]: FailedJob<DataOut<Jobs[Name]>, Name> }[keyof Jobs]
 
 /** An entry of the option `schedulers`: its times, and the name, data and options of its job. */
 export type DefinedScheduler<Jobs> = WithDurations<RepeatOptions> &

@@ -4,7 +4,7 @@ import { exiting } from '../diagnostics.ts'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
 import {
-  type DefinedTarget,
+  failureLink,
   handleOnly,
   threadLink,
   waitForSchema,
@@ -24,12 +24,14 @@ import type { ReplayOptions } from '../queue/types/replay-types.ts'
 import type { BatchWorkerOptions, WorkerOptions } from '../queue/types/types.ts'
 import type { Worker } from '../queue/working/worker.ts'
 import { batchHandlerOf } from './batches.ts'
+import type { QueueCode } from './deploy-link.ts'
 import { handlerOfAll } from './handlers.ts'
 import type { JobKind } from './job-kind.ts'
+import { failureLinkOf } from './on-failure.ts'
 import { type Client, type Opener, replaceWorker } from './opening.ts'
 import { stepValues } from './replay.ts'
-import { inThread, type QueueValues, threadLinkOf } from './threads.ts'
-import type { AnyDefinition } from './types.ts'
+import { inThread, threadLinkOf } from './threads.ts'
+import type { AnyDefinition, FailedJob, FailureHandler } from './types.ts'
 
 type Use = { readonly use?: unknown }
 type Errors = Pick<ReplayOptions, 'errors'>
@@ -45,15 +47,17 @@ export const optionNames = [
 ]
 
 export function workersOf(
-  target: DefinedTarget,
-  kinds: ReadonlyMap<string, JobKind>,
-  values: QueueValues,
+  code: Omit<QueueCode, 'hasOnFailure'>,
   client: () => Promise<Client>,
   openerOf: () => Opener,
-  { errors: definedErrors }: Errors,
-  schemaWaitMs: number | undefined,
+  onFailure: FailureHandler<FailedJob> | undefined,
 ): Pick<AnyDefinition, 'worker' | 'batchWorker' | 'threadHandler'> {
-  const { name } = target
+  const { target, kinds, values, schemaWaitMs } = code
+  const [{ name }, definedErrors] = [target, code.replay.errors]
+  const call = onFailure && failureLinkOf(onFailure, kinds, schemaWaitMs !== undefined)
+  const failures = (errors?: Errors['errors']) => ({
+    [failureLink]: call && { call, errors: withErrors(definedErrors, errors) },
+  })
   const link = replayLinkOf(kinds)
   const started = async (
     options: Pick<WorkerOptions, 'name'>,
@@ -79,7 +83,7 @@ export function workersOf(
     async worker(handlers: unknown, all: WithDurations<WorkerOptions> & Use & Errors = {}) {
       checkWorkerOptions(all)
       const { use, errors, stopBetweenSteps = true, ...rest } = all
-      const options = { ...rest, stopBetweenSteps }
+      const options = { ...rest, stopBetweenSteps, ...failures(errors) }
       if (!isModule(handlers)) {
         const handler = handlerOfAll(name, kinds, handlers, use)
         const linked = {
@@ -102,7 +106,9 @@ export function workersOf(
       checkNames('a batch worker', all, ['size', 'maxWait', ...optionNames])
       const { use, ...options } = all
       const handler = batchHandlerOf(name, kinds, handlers, use)
-      return await started(options, queue => queue.batchWorker(handler, options))
+      return await started(options, queue =>
+        queue.batchWorker(handler, { ...options, ...failures() }),
+      )
     },
     threadHandler(handlers: unknown, options: Use & Errors = {}) {
       checkNames('threadHandler', options, ['use', 'errors'])

@@ -17,6 +17,7 @@ import {
   type StoredQueue,
   type WorkerCode,
 } from '@klamm/client/internal/deploy-check'
+import { failureJobName } from '@klamm/protocol/jobs'
 import type { Findings } from './findings.ts'
 
 type Scheduler = Extract<Entry, { type: 'scheduler' }>['scheduler']
@@ -57,7 +58,10 @@ export class QueueCheck {
       const gap = this.#code.values.state?.validates ? undefined : 'the state has no schema'
       this.#conclude(entry.key, await this.#runs.forecastState(entry.key, entry.value), gap)
     } else if (entry.type === 'scheduler') await this.#takeScheduler(entry.scheduler)
-    else if (entry.type === 'job') {
+    else if (entry.type === 'job' && entry.job.name === failureJobName) {
+      // `onFailure` gets any data.
+      if (!this.#code.hasOnFailure) this.#add(['held', 'the build has no onFailure'], entry.job.id)
+    } else if (entry.type === 'job') {
       const forecast =
         (await this.#forecast(entry)) ??
         (await this.#runs.forecastSignals(entry)) ??

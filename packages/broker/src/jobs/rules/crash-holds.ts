@@ -19,7 +19,7 @@ import { releaseJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
 import { numberAt } from '../table/core/key-parts.ts'
-import { isTooOldFor } from './declining.ts'
+import { unfitFor } from './declining.ts'
 
 /** How often a store with held jobs looks at the cluster again, in ms. */
 export const heldCheckMs = 500
@@ -83,7 +83,7 @@ export function releaseHeld(store: Store, worker: Worker): void {
     if (room <= 0) return
     const job = listedJob(store, numberAt(key))
     if (versionOf(job) > worker.version || job.suspicion > worker.maxSuspicion) continue
-    if (worker.unknownNames?.has(job.name) || isTooOldFor(worker, job)) continue
+    if (worker.unknownNames?.has(job.name) || unfitFor(worker, job) !== undefined) continue
     if (!takesAll && returnedInstance(instances, job, worker) !== worker.instance) continue
     releaseJob(store, job)
     room -= 1

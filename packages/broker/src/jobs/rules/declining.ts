@@ -10,8 +10,9 @@ import {
   isConnected,
   isHolder,
   oldWorkers,
+  plainWorkers,
 } from '../state/declined.ts'
-import { extrasOf, type Job, never } from '../state/job.ts'
+import { extrasOf, isFailureJob, type Job, never } from '../state/job.ts'
 import { endStepHold, listAsDeclined } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
@@ -36,24 +37,22 @@ export function noteUnknownName(worker: Worker, { name }: Job): void {
   if (worker.unknownNames.size < maxUnknownNames) worker.unknownNames.add(name)
 }
 
-export function isTooOldFor({ since }: Worker, job: Job): boolean {
-  return since === undefined && job.extras?.replay !== undefined
+/** If the worker cannot run such a job at all: the entry of `Decliners` for its kind. */
+export function unfitFor({ since, handlesFailures }: Worker, job: Job): string | undefined {
+  if (isFailureJob(job) && !handlesFailures) return plainWorkers
+  return since === undefined && job.extras?.replay !== undefined ? oldWorkers : undefined
 }
 
 /** Whether the worker must skip this waiting job. Unless it `stays`, it changes its section. */
 export function passesOver(store: Store, worker: Worker, job: Job, stays: boolean): boolean {
   const declinedBy = job.extras?.declinedBy
   if (declinedBy !== undefined && excludes(store, declinedBy, worker)) return true
-  if (!isTooOldFor(worker, job))
+  const unfit = unfitFor(worker, job)
+  if (unfit === undefined)
     return worker.unknownNames?.has(job.name) === true && (stays || declineJob(store, worker, job))
   if (stays) return true
-  // This cannot be refused, and at most doubles the sections.
-  listAsDeclined(
-    store,
-    job,
-    declinersOf([...entriesOf(declinedBy), oldWorkers]),
-    job.extras?.stepHold,
-  )
+  // This cannot be refused, and at most triples the sections.
+  listAsDeclined(store, job, declinersOf([...entriesOf(declinedBy), unfit]), job.extras?.stepHold)
   worker.declined += 1
   return true
 }

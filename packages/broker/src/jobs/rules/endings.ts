@@ -11,6 +11,7 @@ import {
   deleteJobRow,
   type Ending,
   extrasOf,
+  isFailureJob,
   isFinal,
   isSuccessor,
   type Job,
@@ -30,6 +31,7 @@ import type { Store } from '../state/store.ts'
 import { type Death, type DeferredEnd, isUndoing, pendingUndos } from '../state/undo-rows.ts'
 import { deleteWaiters, postToWaiters, waitersOf } from '../state/waiter-rows.ts'
 import { quoted } from '../table/core/key-parts.ts'
+import { noteDeath } from './failure-jobs.ts'
 import { freeResults } from './kept-results.ts'
 
 export interface JobError {
@@ -63,6 +65,8 @@ export function completeJob(
   countEvent(store, job, 'completed')
   moveJob(store, job, 'completed')
   report(store, job, { state: 'completed', result, error })
+  // In the history it would pass for a job that has succeeded.
+  if (isFailureJob(job)) deleteJob(store, job)
 }
 
 /** For a job whose attempt, if any, has ended. If it is being undone, its undo has failed. */
@@ -82,7 +86,8 @@ export function killJob(
   countEvent(store, job, 'dead')
   moveJob(store, job, 'dead')
   report(store, job, { state: 'dead', error, thrown: reason.thrown })
-  if (store.rules.deadLetterTopic === undefined) return
+  noteDeath(store, job)
+  if (store.rules.deadLetterTopic === undefined || isFailureJob(job)) return
   const { number, id, name, attemptsMade } = job
   post<DeadLetter>(store, deadLetters, { number, id, name, attemptsMade, failure, error, stack })
 }

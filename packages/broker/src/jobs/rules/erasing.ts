@@ -171,6 +171,8 @@ function erasedName(
 ): string | undefined {
   const own = by === 'id' ? job.id : groupOf(job)
   if (values.has(own)) return own
+  const ofDead = job.extras?.failureOf?.[by === 'id' ? 'id' : 'group']
+  if (ofDead !== undefined && values.has(ofDead)) return ofDead
   if (by === 'group') return undefined
   const other =
     by === 'id' ? givenIdOf(store, job) : store.textOf(keyAndHeadersOf(store, job).key ?? '')

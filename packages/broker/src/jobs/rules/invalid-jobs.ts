@@ -8,7 +8,7 @@ import { setInvalid } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { isShareMember, type Worker } from '../state/workers.ts'
 import { undoStart } from './claiming.ts'
-import { isTooOldFor, moveTo } from './declining.ts'
+import { moveTo, unfitFor } from './declining.ts'
 import { type JobError, setError } from './endings.ts'
 import { postpone } from './retries.ts'
 import { endIfReplaced } from './reused-ids.ts'
@@ -36,7 +36,7 @@ export function offerToOthers(
   const mayTake = (each: Worker): boolean =>
     !tried.includes(each) &&
     !isShareMember(each) &&
-    !isTooOldFor(each, job) &&
+    unfitFor(each, job) === undefined &&
     each.version >= versionOf(job) &&
     !(declinedBy && excludes(store, declinedBy, each))
   // The latest worker most likely has another build. A paused one has no capacity.

@@ -125,6 +125,8 @@ function release(
   if (isUnstarted === true) undoStart(store, job)
   else if (held === undefined) endStepHold(store, job)
   const keepsTurn = isUnstarted === true && delayMs === undefined
+  if (delayMs !== undefined && !isUnstarted && held === undefined)
+    endDelayedRun(store, job, outcome)
   if (!keepsTurn && endIfReplaced(store, job)) return
   if (lacks !== undefined) {
     noteUnknownName(worker, job)
@@ -142,6 +144,16 @@ function release(
   }
   if (delayMs === undefined || isWoken) moveJob(store, job, 'waiting')
   else postpone(store, job, delayMs)
+}
+
+/** The handler has asked to run later, which uses no attempt (invariant JOB-90). */
+function endDelayedRun(store: Store, job: Job, { repeats }: JobOutcome & { is: 'released' }): void {
+  countRun(store, job, true)
+  setSuspicion(store, job, suspicions.none)
+  // Its next run starts from the top, so it counts towards rate limits.
+  if (job.extras !== undefined) job.extras.hasSuspended = undefined
+  // Otherwise each replay would get the failure that has made the handler ask.
+  if (repeats !== undefined && !isUndoing(job)) repeatSteps(store, job, repeats, false)
 }
 
 function outcomeRefusal(store: Store, job: Job, outcome: JobOutcome): JobRefusal | undefined {

@@ -1,7 +1,13 @@
 // The results and failures of `step.run`, and which of them a retry of the job repeats.
 
 import { assert } from '@klamm/base'
-import { type JobOperations, type JobRefusal, jobLimits, stepStartOf } from '@klamm/protocol/jobs'
+import {
+  delayedStepError,
+  type JobOperations,
+  type JobRefusal,
+  jobLimits,
+  stepStartOf,
+} from '@klamm/protocol/jobs'
 import { retryDelayMs } from '../../retry/core/retry-delay.ts'
 import {
   deleteFormerChild,
@@ -16,6 +22,7 @@ import {
   deleteStep,
   endDueWaits,
   isNumbered,
+  isRetrying,
   keepMode,
   lengthOf,
   limitRefusal,
@@ -81,7 +88,7 @@ function storeEnd(store: Store, job: Job, given: Given, numbers: boolean): Store
   if (given.failure === undefined) raiseVersion(store, job, store.workers.of(job.number)?.version)
   if (given.failure === undefined) renewAttempts(job)
   if (given.failure === undefined) noteProgress(store, job, earlier?.retryAt !== undefined)
-  if (step.retryAt !== undefined) noteStepFailure(store, job, step.error ?? '', step.retryAt)
+  if (isRetrying(step)) noteStepFailure(store, job, step.error ?? '', step.retryAt)
   saveJob(store, job)
   const retryInMs = step.retryAt && Math.max(0, step.retryAt - store.nowMs - store.pendingJumpMs)
   return { order, retryInMs, isStopping: isStopping(job) || undefined }
@@ -112,7 +119,8 @@ function rowOf(store: Store, job: Job, given: Given, earlier: StepRow | undefine
   const attemptsMade = (earlier?.attemptsMade ?? 0) + 1
   const rules = { ...backoff, type: 'exponential' as const, topic: undefined }
   const retryAt = stepDueMs(store, job, name, retryDelayMs(rules, attemptsMade, random))
-  return { ...step, error, stack, errors, attemptsMade, retryAt }
+  if (error !== delayedStepError) return { ...step, error, stack, errors, attemptsMade, retryAt }
+  return { ...step, error, errors: earlier?.errors, attemptsMade: attemptsMade - 1, retryAt }
 }
 
 /**

@@ -15,7 +15,7 @@ import { groupOf, type Job, listedJob, versionOf } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { type Listing, listed } from '../state/listing.ts'
 import { longestRunMs, readStatisticsHead, type StatisticsHead } from '../state/statistics.ts'
-import { stepRowsOf } from '../state/step-rows.ts'
+import { isRetrying, stepRowsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
 import { connectedVersion } from '../state/versions.ts'
 import { digits, quoted } from '../table/core/key-parts.ts'
@@ -157,9 +157,10 @@ function hasFailedForLong(store: Store, { number, state, startedAt, attemptsMade
 
 function hasStepFailedForLong(store: Store, job: Job): boolean {
   if (job.extras?.retriesStep === undefined) return false
-  return stepRowsOf(store, job).some(({ retryAt, attemptsMade = 0, errors = [] }) => {
+  return stepRowsOf(store, job).some(step => {
+    const { attemptsMade = 0, errors = [] } = step
     const first = errors.at(-attemptsMade)
-    return retryAt !== undefined && (first === undefined || isLongAgo(store, first.at))
+    return isRetrying(step) && (first === undefined || isLongAgo(store, first.at))
   })
 }
 

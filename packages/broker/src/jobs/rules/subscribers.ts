@@ -2,12 +2,13 @@
 // See docs/internals/design/subscriptions.md#deploys.
 
 import { declarationLimits } from '@klamm/protocol/declarations'
+import { failureJobName } from '@klamm/protocol/jobs'
 import { type EventHandlers, subscriptionNoticeMs } from '@klamm/protocol/subscriptions'
 import { unhandledJobs } from '../state/declined.ts'
 import { extrasOf, listedJob } from '../state/job.ts'
 import { listed } from '../state/listing.ts'
 import { moveJob } from '../state/states.ts'
-import type { Store } from '../state/store.ts'
+import { hasRoom, type Store } from '../state/store.ts'
 import {
   everHandledNames,
   type SubscribedBuild,
@@ -157,20 +158,22 @@ export function endAbsentBuilds(store: Store, before: Absences, atMs: number): A
 export function sweepUnhandled(store: Store, cursor: string | undefined): string | undefined {
   const subscribers = subscribersOf(store)
   const isOrphan = ({ name }: { readonly name: string }): boolean =>
-    subscribers.hasWorker && verdictOn(name, subscribers) !== 'job'
+    subscribers.hasWorker && name !== failureJobName && verdictOn(name, subscribers) !== 'job'
   // No worker declines a job whose version is too high for it.
   const mayHideOrphan =
     subscribers.former.some(({ endedAt }) => endedAt === store.nowMs) && store.meta.hasVersions
   if (mayHideOrphan) cursor = undefined
   else if (cursor === undefined && !unhandledJobs(store)?.names.some(isOrphan)) return undefined
   const page = listed(store, { state: 'waiting', cursor }, jobsPerSweep)
-  for (const { number } of page) {
+  for (const { number, cursor: position } of page) {
     const job = listedJob(store, number)
     if (!isOrphan(job)) continue
     if (job.extras?.event && awaitsHandler(job.name, subscribers)) {
       extrasOf(job).isSetAside = true
       moveJob(store, job, 'blocked')
     } else killJob(store, job, 'rejected', { error: noHandlerError(job.name) })
+    // A failure job has a copy of the data.
+    if (!hasRoom(store)) return position
   }
   return page.length < jobsPerSweep ? undefined : page.at(-1)?.cursor
 }

@@ -20,6 +20,7 @@ import { lookForDeadlock } from './deadlocks.ts'
 import { checkSuccessor } from './debouncing.ts'
 import { retryHold } from './declining.ts'
 import { expireEarlyEnding } from './dependencies.ts'
+import { addMissedFailureJobs } from './failure-jobs.ts'
 import { receiveOwn } from './inbox.ts'
 import { copyKept } from './kept-copies.ts'
 import { askReader } from './kept-results.ts'
@@ -50,12 +51,13 @@ export function upkeep(store: Store): boolean {
   if (isDue) runDue(store)
   if (store.pendingJumpMs > 0) dueAt(store, nowMs + jumpCheckMs)
   startStatistics(store)
+  const hasMissedDeaths = addMissedFailureJobs(store)
   trim(store, isDue)
   if (meta.sweeps.groups !== undefined) sweepGroups(store, meta.sweeps.groups)
   if (meta.sweeps.clock !== undefined) sweepClock(store, meta.sweeps.clock)
   const isSweeping =
     store.otherTopics.upkeep(store) || (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
-  return copyKept(store) || hasMessages || isSweeping || nowMs >= store.nextDueMs
+  return copyKept(store) || hasMessages || hasMissedDeaths || isSweeping || nowMs >= store.nextDueMs
 }
 
 /** Call before each commit. Small steps back of the clock add up, until `upkeep` notices them. */

@@ -28,6 +28,7 @@ import {
   endWait,
   isNumbered,
   isOpen,
+  isRetrying,
   keepMode,
   lengthOfEvents,
   limitRefusal,
@@ -115,7 +116,7 @@ export function suspendJob(
   const deadline = startAll(store, job, waits, worker)
   if (isNumbered(job)) extras.hasSuspended = true
   const isBackOff = ({ kind, name }: StepWait): boolean =>
-    kind === 'stored' && readStep(store, job, name)?.retryAt !== undefined
+    kind === 'stored' && isRetrying(readStep(store, job, name))
   extras.retriesStep = waits.some(isBackOff) || undefined
   if (deadline <= nowMs || extras.wake?.[0] === job.start) resumeJob(store, job)
   else {

@@ -16,6 +16,7 @@ import type {
 import { claimJobs, hasClaimable, takeSkipped } from '../rules/claiming.ts'
 import { heldCheckMs, noteClosed } from '../rules/crash-holds.ts'
 import { demotedLast, leftToOthers, nextRequestMs } from '../rules/demoted-workers.ts'
+import { noteFailureHandler } from '../rules/failure-jobs.ts'
 import { applyOutcome, dropWorker, reconcile } from '../rules/outcomes.ts'
 import { subscriberClosed } from '../rules/subscribers.ts'
 import { kinds } from '../state/keys.ts'
@@ -285,6 +286,7 @@ export class ClaimRequests implements LeaderPart {
 
   #apply(worker: Worker, request: ClaimRequest): Applied {
     const { store } = this.#leader
+    if (request.leaves !== true) noteFailureHandler(store, worker)
     const outcomes = this.#applyOutcomes(worker, request)
     const held = request.leaves === true ? [] : request.held
     if (held !== undefined) {

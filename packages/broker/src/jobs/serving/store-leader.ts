@@ -117,7 +117,13 @@ export class StoreLeader {
       upgrade,
     }
     const address = { topic: partition.topicName, partition: partition.partitionIndex }
-    const tools = { ticksOf: schedulerTicks, textOf, kind: options.kindOf(meta), otherTopics }
+    const tools = {
+      ticksOf: schedulerTicks,
+      textOf,
+      base64Of,
+      kind: options.kindOf(meta),
+      otherTopics,
+    }
     const cluster = { instances, demoted }
     this.store = newStore({
       rows,
@@ -400,6 +406,10 @@ export class StoreLeader {
 
 export function notLeading(): KafkaError {
   return new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker does not lead the job store')
+}
+
+function base64Of(text: string): string {
+  return Buffer.from(text).toString('base64')
 }
 
 function textOf(base64: string): string {

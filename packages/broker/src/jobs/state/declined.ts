@@ -21,6 +21,7 @@ import type { Worker } from './workers.ts'
  * The workers that do not get a job, as sorted entries with a comma around each:
  * - `123`: those with this `Worker.build`, which has no handler for it.
  * - `old`: those without `Worker.since`, because the job is exact.
+ * - `plain`: those without an `onFailure` handler, because it is a failure job.
  * - `=123`: the one with this `since`, which has held it.
  * - `<123`: the same and, while that one is connected, all that have started before it.
  * - `@123`: all but the one with this `Worker.hash`, while that is connected.
@@ -28,9 +29,10 @@ import type { Worker } from './workers.ts'
 export type Decliners = string
 
 export const oldWorkers = 'old'
+export const plainWorkers = 'plain'
 
 /** What decides the sections that a worker reads. */
-export type Reader = Partial<Pick<Worker, 'build' | 'since' | 'hash'>>
+export type Reader = Partial<Pick<Worker, 'build' | 'since' | 'hash' | 'handlesFailures'>>
 
 export function declinersOf(entries: readonly string[]): Decliners | undefined {
   return entries.length === 0 ? undefined : `,${[...new Set(entries)].sort()},`
@@ -55,10 +57,11 @@ export function isOffer(entry: string): boolean {
 export function excludes(
   store: Store,
   decliners: Decliners,
-  { build, since, hash }: Reader,
+  { build, since, hash, handlesFailures }: Reader,
 ): boolean {
   return entriesOf(decliners).some(entry => {
     if (entry === oldWorkers) return since === undefined
+    if (entry === plainWorkers) return !handlesFailures
     if (isOffer(entry)) {
       const chosen = [...store.workers.byId.values()].find(each => offerTo(each) === entry)
       return chosen?.isDisconnected === false && chosen.hash !== hash
@@ -121,9 +124,11 @@ function countsPrefix(by: Decliners): string {
 /** The lowest version of a section's jobs that no connected worker takes for lack of a handler. */
 function unhandledFrom({ workers }: Store, by: Decliners): number {
   let [from, isDeclined] = [0, false]
-  for (const { hasCalled, isDisconnected, build, version } of workers.byId.values()) {
+  const needsOnFailure = entriesOf(by).includes(plainWorkers)
+  for (const worker of workers.byId.values()) {
+    const { hasCalled, isDisconnected, build, version, handlesFailures } = worker
     if (!hasCalled || isDisconnected) continue
-    if (hasBuild(by, build)) isDeclined = true
+    if (hasBuild(by, build) || (needsOnFailure && !handlesFailures)) isDeclined = true
     else from = Math.max(from, version + 1)
   }
   return isDeclined ? from : Number.POSITIVE_INFINITY

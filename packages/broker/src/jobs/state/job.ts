@@ -91,6 +91,10 @@ export interface Extras {
   isProduced?: boolean | undefined
   /** In a subscription: the partition of its event, and what it counts towards the size limit. */
   event?: readonly [partition: number, length: number] | undefined
+  /** Set for a failure job: the id and the group of the dead job, by which an erasure finds it. */
+  failureOf?: { readonly id: string; readonly group: string } | undefined
+  /** The `at` of its last death that has got a failure job, or needs none. */
+  handledAt?: number | undefined
   /** Set while an event is blocked, outside its key's order, because its handler has gone. */
   isSetAside?: true | undefined
   /** See `ClaimedJob.isLate`. */
@@ -374,6 +378,11 @@ export function versionOf(job: Job): number {
 /** Whether it is a debounced job that waits for the end of the one before it. */
 export function isSuccessor({ state, extras }: Job): boolean {
   return state === 'blocked' && extras?.debouncedAt !== undefined
+}
+
+/** See `rules/failure-jobs.ts`. */
+export function isFailureJob({ extras }: Job): boolean {
+  return extras?.failureOf !== undefined
 }
 
 export function isFinal(state: JobState): state is 'completed' | 'dead' | 'cancelled' {

@@ -101,6 +101,10 @@ export interface Meta {
   /** Set once a job has enqueued another. From then on, a full outbox keeps jobs from starting. */
   hasEnqueued?: boolean | undefined
 
+  // Owner: rules/failure-jobs.ts
+  /** Set by the first worker with an `onFailure` handler. */
+  failures?: Failures | undefined
+
   // Owner: rules/last-error.ts
   /** The first line of the latest failure, for operators. */
   lastError?: { readonly at: number; readonly error: string } | undefined
@@ -177,6 +181,15 @@ export interface Subscription {
   reset?: SubscriptionNotices['reset']
   /** See `SubscriptionSummary.missed`. */
   missed?: { readonly count: number; readonly at: number } | undefined
+}
+
+interface Failures {
+  /** Each death from this time on gets a failure job. */
+  readonly since: number
+  /** The part of `totals.dead` that needs no further scan. */
+  deaths: number
+  /** While the dead jobs are scanned for those without a failure job: the next key. */
+  scan?: string | undefined
 }
 
 interface KeptCopies {

@@ -19,7 +19,7 @@ import {
   spanStart,
   statisticsSpans,
 } from '@klamm/protocol/job-statistics'
-import { jobLimits } from '@klamm/protocol/jobs'
+import { failureJobName, jobLimits } from '@klamm/protocol/jobs'
 import { FieldReader } from '../table/core/fields.ts'
 import { digits, numberAt } from '../table/core/key-parts.ts'
 import type { Rows } from '../table/core/rows.ts'
@@ -90,6 +90,8 @@ const spans = Object.keys(spanPrefixes) as StatisticsSpan[]
 
 /** Call before the job leaves its state. The end of an attempt also counts its running time. */
 export function countEvent(store: Store, job: Job, event: keyof typeof eventCells): void {
+  // A death must not look like a further job that has succeeded.
+  if (job.name === failureJobName && (event === 'added' || event === 'completed')) return
   countTotal(store, event)
   count(store, job.name, eventCells[event])
   if (event === 'completed' || event === 'failed') countRun(store, job, event === 'completed')

@@ -2,7 +2,13 @@
 // numbered. A step that has ended never changes (invariant JOB-7).
 
 import { assert } from '@klamm/base'
-import { type JobRefusal, type JobStep, type JobWait, jobLimits } from '@klamm/protocol/jobs'
+import {
+  delayedStepError,
+  type JobRefusal,
+  type JobStep,
+  type JobWait,
+  jobLimits,
+} from '@klamm/protocol/jobs'
 import { digits, quoted } from '../table/core/key-parts.ts'
 import { deleteDetail, extrasOf, type Job, never, writeDetail } from './job.ts'
 import { detailKey } from './keys.ts'
@@ -203,4 +209,9 @@ export function limitRefusal(job: Job, count: number, length: number): JobRefusa
   if (stepsLength + length <= jobLimits.stepsLength) return undefined
   const limit = `${jobLimits.stepsLength * 0.75} bytes`
   return { refused, message: `the steps and signals of job ${job.id} may hold at most ${limit}` }
+}
+
+/** Whether the step waits for its next attempt after a failure, and not for a delay of its own. */
+export function isRetrying(step: StepRow | undefined): step is StepRow & { retryAt: number } {
+  return step?.retryAt !== undefined && step.error !== delayedStepError
 }

@@ -129,6 +129,8 @@ export interface StoreOptions {
   readonly demoted: () => readonly number[]
   /** Decodes base64 as UTF-8. */
   readonly textOf: (base64: string) => string
+  /** The reverse of `textOf`. */
+  readonly base64Of: (text: string) => string
   /** The value of a record in the store's log. */
   readonly dataAt: (offset: number) => JobData
   /** Undefined if no read waits for a disk. */

@@ -39,3 +39,10 @@ export function deleteValidations({ rows }: Store, job: Job): void {
   for (const [key] of rows.under(detailKey(job.number, 'validation'))) deleteDetail(rows, job, key)
   job.extras.validationsLength = undefined
 }
+
+/** For a job that has got the other's data. The caller saves it. */
+export function copyValidations(store: Store, from: Job, to: Job): void {
+  extrasOf(to).validationsLength = from.extras?.validationsLength
+  for (const [i, value] of (validationsOf(store, from) ?? []).entries())
+    writeDetail(store.rows, to, detailKey(to.number, 'validation', digits(0) + digits(i)), value)
+}

@@ -2,7 +2,7 @@
 // is not stored: a new leader starts a full one.
 
 import { murmur2, TransientMap } from '@klamm/base'
-import type { Claim, ClaimJobsResult } from '@klamm/protocol/jobs'
+import { type Claim, type ClaimJobsResult, failureWorkerPrefix } from '@klamm/protocol/jobs'
 import { brokerOfWorker, ownerOfWorker, suspicions } from '@klamm/protocol/suspicion'
 import type { Ending } from './job.ts'
 
@@ -19,6 +19,8 @@ export interface Worker {
   readonly instance: number | undefined
   /** The highest version of the jobs that it takes. */
   readonly version: number
+  /** Whether it has an `onFailure` handler. */
+  readonly handlesFailures: boolean
   /** See `ClaimJobsBody.build`. */
   build: number | undefined
   /** See `ClaimJobsBody.since`. */
@@ -97,6 +99,7 @@ export class Workers {
         label,
         instance: brokerOfWorker(id),
         version,
+        handlesFailures: id.startsWith(failureWorkerPrefix),
         build: undefined,
         since: undefined,
         unknownNames: undefined,

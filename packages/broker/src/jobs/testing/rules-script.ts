@@ -8,6 +8,7 @@ import type { Claim, JobOperation, JobOutcome, JobQueries, JobQuery } from '@kla
 import { bullmqQueryShape, bullmqWaitShape, commandShape } from '../bullmq/core/requests.ts'
 import { addProduced, ownLog } from '../rules/arrivals.ts'
 import { claimJobs } from '../rules/claiming.ts'
+import { noteFailureHandler } from '../rules/failure-jobs.ts'
 import { applyOutcome, reconcile } from '../rules/outcomes.ts'
 import { pendingWork } from '../rules/pending-work.ts'
 import { answer, type ImmediateQuery, listInSteps } from '../rules/queries.ts'
@@ -107,6 +108,7 @@ export class RulesScript {
       const worker = renew(store, command.string('worker', 'w'), command.number('version', 0))
       const held = command.has('held') ? command.list('held') : undefined
       Object.assign(worker, { capacity: 100, ...fieldsOf(command) })
+      noteFailureHandler(store, worker)
       if (held !== undefined) {
         const own = this.#claims.filter(each => each.worker === worker.id && held.includes(each.id))
         reconcile(

@@ -26,7 +26,7 @@ import { PageCache } from '../table/core/page-cache.ts'
 import { PageTree } from '../table/core/page-tree.ts'
 import { applyChanges, Rows } from '../table/core/rows.ts'
 import { utf8 } from '../table/utf8.ts'
-import { textOf } from './script-text.ts'
+import { base64Of, textOf } from './script-text.ts'
 
 /** What a store learns from its broker. */
 export interface StoreHost {
@@ -127,6 +127,7 @@ export class ScriptStore {
       instances: () => host.instances,
       demoted: () => host.instances?.demoted ?? [],
       textOf,
+      base64Of,
       dataAt: offset => present(this.#data[offset], 'a row must refer to logged data'),
     })
     return Object.assign(store, host.clock)

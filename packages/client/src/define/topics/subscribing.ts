@@ -20,15 +20,17 @@ import type { Worker } from '../../queue/working/worker.ts'
 import { definitionOf } from '../define-queue.ts'
 import { deployLink, type QueueCode } from '../deploy-link.ts'
 import { beforeRun } from '../job-kind.ts'
+import { checkOnFailure } from '../on-failure.ts'
 import { dataOption } from '../serdes.ts'
 import { isPlain } from '../stored-values.ts'
 import { threadLinkOf } from '../threads.ts'
+import type { FailureHandler } from '../types.ts'
 import type { Values } from '../values.ts'
 import { isModule, optionNames as ofWorkers, unlessExiting } from '../workers.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
 import { restoreTypes } from './event-types.ts'
 import { checkEventNames, positionOf, queueOf, startOf } from './subscription.ts'
-import type { AnyTopic, SubscribeOptions } from './types.ts'
+import type { AnyTopic, FailedEvent, SubscribeOptions } from './types.ts'
 
 /** About five hours in all, so that an outage of a database makes no dead letters. */
 const defaultAttempts = 30
@@ -42,6 +44,7 @@ const settingNames = [
   'deadLetterRetention',
   'removedSteps',
   'schemaWait',
+  'onFailure',
 ]
 const workerOptionNames = [...ofWorkers, 'errors']
 const optionNames = [
@@ -113,6 +116,7 @@ async function subscribe(
     from,
     events,
     declared,
+    hasOnFailure: options.onFailure !== undefined,
     unnamed: topic.options.defaultEvent,
   })
   const worker = await queue.worker(
@@ -167,12 +171,8 @@ function queueFor(
 ) {
   const jobOf = (event: string) => ({
     data: topic.options.events[event],
-    [beforeRun]: (job: Job & { eventId?: string; isLate?: boolean }): Promise<void> | undefined => {
-      const position = positionOf(topic, job.id)
-      Object.assign(job, position)
-      // A job that 0.6.0 has stored has no event id, nor has one that was added directly.
-      job.eventId ??= position.offset < 0 ? job.id : foreignEventId(position, job.timestamp)
-      job.isLate ??= false
+    [beforeRun]: (job: Job): Promise<void> | undefined => {
+      describeEvent(topic, job)
       restoreTypes(job)
       return (job.data ?? null) === null ? setEmptyData(job, topic.event(event)) : undefined
     },
@@ -180,8 +180,33 @@ function queueFor(
   const jobs = Object.fromEntries(events.map(event => [event, jobOf(event)]))
   const { attempts = defaultAttempts, backoff = defaultBackoff } = settings
   const own = { jobs, attempts, backoff, version: topic.options.version, ordered: true }
-  const options = { ...settings, ...own, [dataOption]: topic.serde }
+  const onFailure = withEvents(topic, settings.onFailure)
+  const options = { ...settings, ...own, onFailure, [dataOption]: topic.serde }
   return definitionOf(name, options, topic.client, false)
+}
+
+function describeEvent(
+  topic: DefinedTopic,
+  job: Pick<Job, 'id' | 'timestamp'> & { eventId?: string; isLate?: boolean },
+): void {
+  const position = positionOf(topic, job.id)
+  Object.assign(job, position)
+  // A job that 0.6.0 has stored has no event id, nor has one that was added directly.
+  job.eventId ??= position.offset < 0 ? job.id : foreignEventId(position, job.timestamp)
+  job.isLate ??= false
+}
+
+/** Also an event without a handler or without data has its position. */
+function withEvents(
+  topic: DefinedTopic,
+  handler: SubscribeOptions['onFailure'],
+): FailureHandler | undefined {
+  checkOnFailure(handler)
+  if (handler === undefined) return undefined
+  return (job, error, context) => {
+    describeEvent(topic, job)
+    return handler(job as FailedEvent, error, context)
+  }
 }
 
 /** A tombstone and the JSON `null` are null, or undefined for a schema that accepts only that. */

@@ -24,6 +24,8 @@ import type {
   DataOfEach,
   DefinedContext,
   ExactSteps,
+  FailedJob,
+  FailureHandler,
   Given,
   In,
   Out,
@@ -104,6 +106,14 @@ type EventIn<Events, Name extends keyof Events> = {
   [Each in Name]: TopicEvent<Out<Events[Each], never>, Each>
 }[Name]
 
+/** An event as it was when it became a dead letter. */
+export type FailedEvent<Data = unknown, Name = string> = FailedJob<Data, Name> &
+  Required<Pick<TopicEvent, 'topic' | 'partition' | 'offset' | 'eventId'>>
+
+type FailedEventIn<Events> = {
+  [Name in keyof Events]: FailedEvent<Out<Events[Name], never>, Name>
+}[keyof Events]
+
 type EventHandler<Events, Name extends keyof Events, Added> = (
   event: EventIn<Events, Name>,
   context: { readonly step: ExactSteps } & Omit<DefinedContext<unknown>, 'state'> & Added,
@@ -127,7 +137,7 @@ export type TopicPosition = 'start' | 'end' | Date | number
  * Options of `TopicDefinition.subscribe`: settings of its queue, and options of its worker. By
  * default, an event has 30 `attempts` in about 5 hours.
  */
-export interface SubscribeOptions<Name = string>
+export interface SubscribeOptions<Name = string, Failed = FailedEvent>
   extends WithDurations<WorkerOptions>,
     Omit<ReplayOptions, 'replay'>,
     WithDurations<
@@ -144,6 +154,11 @@ export interface SubscribeOptions<Name = string>
    * operator's request. Default: true.
    */
   readonly deliverLate?: boolean | undefined
+  /**
+   * Called in a worker, at least once, for each event that becomes a dead letter of this
+   * subscription, whatever the cause. If it throws, it is retried for about 2.5 hours.
+   */
+  readonly onFailure?: FailureHandler<Failed> | undefined
   /** A dead letter holds up its key until it is redriven or removed. Default: false. */
   readonly deadLetterHoldsKey?: boolean | undefined
   /**
@@ -166,7 +181,9 @@ type UnlessCalled<Use, Args> = [Use] extends [never] ? NotApplicable : Args
 type SubscribeArguments<Events, Use> = [
   name: string,
   handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>>,
-  options?: (SubscribeOptions<keyof Events & string> & Using<Use>) | undefined,
+  options?:
+    | (SubscribeOptions<keyof Events & string, FailedEventIn<Events>> & Using<Use>)
+    | undefined,
 ]
 
 /** An event that has failed for good in one subscription. */
@@ -237,7 +254,7 @@ export interface TopicDefinition<Events> {
   subscribe<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     name: string,
     handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>> | URL | string,
-    options?: SubscribeOptions<keyof Events & string> & Using<Use>,
+    options?: SubscribeOptions<keyof Events & string, FailedEventIn<Events>> & Using<Use>,
   ): Promise<Worker>
   /** The first form as `Parameters` reads it. */
   subscribe<const Use extends readonly unknown[] = never>(

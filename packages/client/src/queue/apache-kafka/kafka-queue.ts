@@ -92,6 +92,7 @@ export class KafkaQueue<Data, Result> implements Backend<Data, Result> {
   }
 
   source(worker: WorkerParts<Data, Result>): JobSource {
+    if (worker.onFailure !== undefined) throw needsKlamm('the option onFailure')
     return new ShareSource(this.#parts, worker)
   }
 

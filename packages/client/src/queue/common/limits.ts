@@ -194,3 +194,9 @@ export const maxRememberedQueues = 10_000
 
 /** The delay of a held job, if its store cannot keep it waiting. */
 export const heldDelayMs = 60_000
+
+/** The longest delay of a released job that the leader of every release accepts: one day. */
+export const portableDelayMs = 86_400_000
+
+/** The delay of a job that a worker has no handler for, if its store cannot keep it waiting. */
+export const unknownJobDelayMs = 5_000

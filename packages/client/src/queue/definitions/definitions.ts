@@ -4,11 +4,13 @@
 import { murmur2 } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import type { Serde } from '../../serde/serde.ts'
-import type { JobTemplate, QueueOptions, RepeatOptions } from '../types/types.ts'
+import type { ErrorList } from '../types/replay-types.ts'
+import type { Job, JobContext, JobTemplate, QueueOptions, RepeatOptions } from '../types/types.ts'
 
 export const jobLink: unique symbol = Symbol.for('klamm.jobLink')
 export const threadLink: unique symbol = Symbol.for('klamm.threadLink')
 export const runLink: unique symbol = Symbol.for('klamm.runLink')
+export const failureLink: unique symbol = Symbol.for('klamm.failureLink')
 export const retire: unique symbol = Symbol.for('klamm.retire')
 export const handleOnly: unique symbol = Symbol.for('klamm.handleOnly')
 export const waitForSchema: unique symbol = Symbol.for('klamm.waitForSchema')
@@ -112,6 +114,24 @@ export interface ThreadLink {
   fromThread(value: unknown): unknown
 }
 
+/** A worker's option `failureLink`: the `onFailure` handler of its definition. */
+export interface FailureLink {
+  readonly errors: ErrorList | undefined
+  call(failed: Failed, context: JobContext): Promise<void>
+}
+
+/** What a failure job has of a dead job. */
+export interface Failed {
+  /** No schema has been applied to its data yet. */
+  readonly job: Job
+  /** Why the job has no data. */
+  readonly undecodable?: Error
+  readonly error: Error
+  readonly failedAt: number
+  /** Whether it may still wait for a build whose schema accepts the data. */
+  readonly mayWait: boolean
+}
+
 export function linkOf(reference: unknown): JobLink | undefined {
   return (reference as { readonly [jobLink]?: JobLink } | undefined)?.[jobLink]
 }
@@ -130,9 +150,15 @@ export function checkedDataOf(reference: unknown): Promise<unknown> | undefined 
 
 /**
  * The `ClaimJobsBody.build` of a worker with handlers for these names. Subscribers with the same
- * handlers are different builds if they have `declared` something else.
+ * handlers are different builds if they have `declared` something else. So is a worker with an
+ * `onFailure` handler.
  */
-export function buildOf(names: readonly string[], declared?: object): number {
-  const text = JSON.stringify(names.toSorted()) + (JSON.stringify(declared) ?? '')
+export function buildOf(names: readonly string[], declared?: object, hasOnFailure = false): number {
+  const parts = [
+    JSON.stringify(names.toSorted()),
+    JSON.stringify(declared),
+    hasOnFailure ? '!' : '',
+  ]
+  const text = parts.join('')
   return murmur2(new TextEncoder().encode(text)) >>> 0
 }

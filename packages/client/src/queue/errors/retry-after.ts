@@ -1,11 +1,14 @@
-// `RetryAfterError`, by which a handler or a step chooses the time of its retry.
+// `RetryAfterError` and `DelayedError`, by which a handler or a step chooses when it runs again.
 
-import { retryDelayKey, retryTimeKey } from '../../error-marks.ts'
+import { keepsAttemptKey, retryDelayKey, retryTimeKey } from '../../error-marks.ts'
 import { mustBe } from '../../option-checks.ts'
 import { msOf } from '../common/durations.ts'
 import { yearMs } from '../common/limits.ts'
 import type { Duration } from '../types/duration-types.ts'
-import type { ErrorFields } from './thrown.ts'
+import { type ErrorFields, isUnrecoverable } from './thrown.ts'
+
+/** A number from here on is a time since the epoch, as BullMQ's `moveToDelayed` takes it. */
+const minTimestamp = 1e12
 
 /**
  * A handler or a step throws this error to be retried after a delay or at a time, in place of its
@@ -19,23 +22,58 @@ export class RetryAfterError extends Error {
     after: Duration | Date,
     options: { readonly message?: string | undefined; readonly cause?: unknown } = {},
   ) {
-    const [subject, isTime] = ['the delay of a RetryAfterError', typeof after === 'object']
-    const ms = typeof after === 'object' ? after?.getTime?.() : msOf(subject, after)
-    if (!Number.isFinite(ms))
-      throw mustBe(subject, "a number of ms, a duration such as '30s', or a Date", after)
-    const when = typeof after === 'object' ? after.toISOString() : `${ms} ms`
+    const { when, mark } = parseDelay('the delay of a RetryAfterError', after)
     super(options.message ?? `retry after ${when}`, options)
-    Object.assign(this, { [isTime ? retryTimeKey : retryDelayKey]: ms })
+    Object.assign(this, mark)
   }
+}
+
+/**
+ * A handler or a step throws this error to run again after a delay or at a time. That is no
+ * failure, and uses no attempt.
+ */
+export class DelayedError extends Error {
+  override name = 'DelayedError'
+
+  /** Throws ERR_INVALID_ARGUMENT unless `after` is a duration or a valid Date. */
+  constructor(after: Duration | Date) {
+    const subject = 'the delay of a DelayedError'
+    if (typeof after === 'number' && after >= minTimestamp && Number.isFinite(after))
+      throw mustBe(subject, 'a duration; for a time, pass a Date', after)
+    const { when, mark } = parseDelay(subject, after)
+    super(`run again after ${when}`)
+    Object.assign(this, mark, { [keepsAttemptKey]: true })
+  }
+}
+
+function parseDelay(subject: string, after: Duration | Date): { when: string; mark: object } {
+  const isTime = typeof after === 'object'
+  const ms = isTime ? after?.getTime?.() : msOf(subject, after)
+  if (!Number.isFinite(ms))
+    throw mustBe(subject, "a number of ms, a duration such as '30s', or a Date", after)
+  const when = isTime ? after.toISOString() : `${ms} ms`
+  return { when, mark: { [isTime ? retryTimeKey : retryDelayKey]: ms } }
+}
+
+/** The properties of the first among the error and its causes that asks for a delay. */
+function askingPart({ properties, cause }: ErrorFields): ErrorFields['properties'] | undefined {
+  if (typeof (properties[retryTimeKey] ?? properties[retryDelayKey]) === 'number') return properties
+  return typeof cause === 'object' ? askingPart(cause) : undefined
 }
 
 /** The delay that the error or one of its causes asks for. `untilMs` gives that until a time. */
 export function retryAfterMs(
-  { properties, cause }: ErrorFields,
+  error: ErrorFields,
   untilMs: (atMs: number) => number,
 ): number | undefined {
-  const atMs = properties[retryTimeKey]
-  const ms = typeof atMs === 'number' ? untilMs(atMs) : properties[retryDelayKey]
-  if (typeof ms === 'number') return Math.min(Math.max(0, Math.ceil(ms)), 100 * yearMs)
-  return typeof cause === 'object' ? retryAfterMs(cause, untilMs) : undefined
+  const asking = askingPart(error)
+  if (asking === undefined) return undefined
+  const atMs = asking[retryTimeKey]
+  const ms = typeof atMs === 'number' ? untilMs(atMs) : Number(asking[retryDelayKey])
+  return Math.min(Math.max(0, Math.ceil(ms)), 100 * yearMs)
+}
+
+/** Whether that delay is a `DelayedError`'s, so that the error is no failure. */
+export function isDelay(error: ErrorFields): boolean {
+  return askingPart(error)?.[keepsAttemptKey] === true && !isUnrecoverable(error)
 }

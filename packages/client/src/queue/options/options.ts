@@ -64,6 +64,7 @@ const advice: ReadonlyMap<string, string> = new Map([
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
     connection: 'remove it: the queue connects with the options of its Kafka client',
     repeat: 'use queue.upsertJobScheduler(id, { pattern })',
+    onFailure: 'set it beside jobs: defineQueue(name, { jobs, onFailure })',
     every: 'use queue.upsertJobScheduler(id, { every })',
     addedSteps: 'put a new step behind step.patched',
     rejectAfterUndo: 'release resources with step.onRunEnd, in place of finally',

@@ -93,6 +93,7 @@ export interface SubscribeRequest {
   /** The name for records without the header. */
   readonly unnamed?: string | undefined
   readonly declared?: Declared | undefined
+  readonly hasOnFailure?: boolean
 }
 
 /** The bit of Read in a topic's authorized operations. */
@@ -118,7 +119,7 @@ export async function checkMaySubscribe(core: ClientCore, topic: string): Promis
 export async function subscribe(core: ClientCore, request: SubscribeRequest): Promise<void> {
   const { topic, name, from, events, unnamed, declared } = request
   const context = contextOf(core, topic, name)
-  const build = events && buildOf(events, declared)
+  const build = events && buildOf(events, declared, request.hasOnFailure)
   const handlers: EventHandlers = { build, events, unnamed, ...declared }
   // A restart does not depend on the topic's leaders.
   if (await run(context, { op: 'subscribe', handlers })) return

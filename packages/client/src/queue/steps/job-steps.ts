@@ -4,6 +4,7 @@
 import { present } from '@klamm/base'
 import type { StepHold } from '@klamm/protocol/job-holds'
 import {
+  delayedStepError,
   type JobStep,
   jobBackoffOf,
   jobLimits,
@@ -15,6 +16,7 @@ import { KafkaError } from '../../errors.ts'
 import type { StoreHost } from '../adding/store-host.ts'
 import { maxTimerMs } from '../common/limits.ts'
 import { hasCode, UnrecoverableError } from '../errors/errors.ts'
+import { isDelay } from '../errors/retry-after.ts'
 import { type ErrorFields, stackText } from '../errors/thrown.ts'
 import type { ReplaySettings } from '../options/replay-options.ts'
 import { warnOfSeconds } from '../options/unit-warnings.ts'
@@ -225,6 +227,8 @@ export class JobSteps extends StepClaim implements AttemptSteps {
         this.orFail(() => serializedFailure(format, job, fields, thrown)),
       )
     }
+    if (isRetried && isDelay(fields))
+      Object.assign(failure, { error: delayedStepError, stack: undefined })
     const { claim } = this.held.job
     const ended = this.send({ op: 'endStep', claim, ...step, failure })
     const { order, retryInMs } = await ended.catch(this.failed)

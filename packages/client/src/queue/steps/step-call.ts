@@ -4,6 +4,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import type { Timer } from '@klamm/base/env'
 import type { JobStep } from '@klamm/protocol/jobs'
+import { isDelay } from '../errors/retry-after.ts'
 import { errorFields, errorText, isUnrecoverable } from '../errors/thrown.ts'
 import type { StepContext } from '../types/flow-types.ts'
 import type { Call } from './core/run-machine.ts'
@@ -301,7 +302,8 @@ export class StepCall implements Call {
     const attempts = this.request.kind === 'run' ? this.request.options?.attempts : undefined
     const fields = errorFields(thrown)
     const isLasting = isUnrecoverable(fields) || failures.isMisuse(thrown)
-    const isRetried = !isLasting && this.#attempt < (attempts ?? 1)
+    const keepsAttempt = isDelay(fields)
+    const isRetried = !isLasting && (keepsAttempt || this.#attempt < (attempts ?? 1))
     this.#failure = { thrown }
     try {
       const delayMs = await host.fail(this.name, {
@@ -311,7 +313,7 @@ export class StepCall implements Call {
         isFinal: isLasting || attempts !== undefined,
         isRetried,
       })
-      this.#attempt += 1
+      if (!keepsAttempt) this.#attempt += 1
       if (isRetried) this.#backOff(delayMs ?? 0)
     } catch (error) {
       this.reject(error)

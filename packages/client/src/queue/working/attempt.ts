@@ -13,9 +13,10 @@ import { formatValue } from '../../option-checks.ts'
 import { isSchemaRejection } from '../../serde/validation.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
-import { heldDelayMs } from '../common/limits.ts'
+import { heldDelayMs, portableDelayMs } from '../common/limits.ts'
 import { fieldsWithObjects } from '../errors/error-copies.ts'
 import { hasCode, heldError, lockLostError } from '../errors/errors.ts'
+import { isDelay } from '../errors/retry-after.ts'
 import {
   asError,
   type ErrorFields,
@@ -38,6 +39,7 @@ import { isRefusal, refusalError } from '../store/operations.ts'
 import type { Store } from '../store/store.ts'
 import type { Job } from '../types/types.ts'
 import { decodeJob } from './decoded-job.ts'
+import { isFailureJob } from './failure-runs.ts'
 import { JobEffects } from './job-effects.ts'
 import { encodeResult, reportedResult } from './job-result.ts'
 import type { RunEnd } from './job-run.ts'
@@ -78,6 +80,8 @@ export class Attempt<Data, Result> implements Holder {
   #hasMetFullDisk = false
   /** A schema has rejected the job, and the leader decides whether that is a failure. */
   #isInvalid = false
+  /** Set if the handler has thrown a `DelayedError`. */
+  #delayMs: number | undefined
 
   constructor(context: AttemptContext<Data, Result>, held: HeldJob) {
     this.#context = context
@@ -173,18 +177,19 @@ export class Attempt<Data, Result> implements Holder {
   }
 
   onAnswer(answer: Answer): void {
-    const { worker, store, onSettled } = this.#context
+    const { worker, onSettled } = this.#context
     const { job, held } = this
     const end = present(this.#end, 'only an attempt that has ended gets an answer')
     this.#context.keyRuns?.answered(held, answer)
     if (isRefusal(answer) && !this.#wasRefused) {
-      const error = refusalError(store.context.name, answer)
-      this.#wasRefused = true
-      this.#end = { type: 'threw', error }
-      this.#fail(error, answer.refused !== 'INVALID_PARTITIONS')
+      this.#onRefusal(answer)
       return
     }
     onSettled(held)
+    if (isFailureJob(held.job)) {
+      this.#reportFailureRun(end, answer)
+      return
+    }
     if (job === undefined) {
       worker.onError('error' in end ? end.error : undefined)
       return
@@ -211,9 +216,42 @@ export class Attempt<Data, Result> implements Holder {
     }
   }
 
+  /** The worker's events about jobs are not for failure jobs, whose listeners expect other data. */
+  #reportFailureRun(end: RunEnd<Result>, answer: Answer): void {
+    if (end.type !== 'threw' && end.type !== 'timeout') return
+    const { warnings, events } = this.#context.worker
+    const { id } = this.held.job
+    if (this.#isInvalid) {
+      const problem = `job ${id} waits for a worker whose schema accepts it`
+      warnings.postponed({ message: `${problem}: ${end.error.message}` })
+      return
+    }
+    const fate =
+      answer === 'dead' ? `and job ${id} is now a dead letter` : `and job ${id} tries again`
+    const message = `onFailure has failed, ${fate}: ${end.error.message}`
+    warnings.onFailureFailed(message, id)
+    events.emit('error', [new KafkaError('ERR_HANDLER', message, { cause: end.error })])
+  }
+
+  #onRefusal(refusal: JobRefusal): void {
+    this.#wasRefused = true
+    if (this.#delayMs !== undefined) {
+      // The leader is of an earlier release. The job runs early and asks again, but does not fail.
+      const delayMs = Math.min(this.#delayMs, portableDelayMs)
+      this.#send({ claim: this.held.job.claim, is: 'released', delayMs }, 0)
+      return
+    }
+    const error = refusalError(this.#context.store.context.name, refusal)
+    this.#end = { type: 'threw', error }
+    this.#fail(error, refusal.refused !== 'INVALID_PARTITIONS')
+  }
+
   #decode(): Job<Data> {
     const { format, context } = this.#context.store
-    return decodeJob(format, context.name, this.held, () => this.#methods)
+    const { job } = this.held
+    // A failure job runs also if its data cannot be decoded.
+    const source = isFailureJob(job) ? { job, data: ignore } : this.held
+    return decodeJob(format, context.name, source, () => this.#methods)
   }
 
   get #reports(): JobReports {
@@ -353,6 +391,10 @@ export class Attempt<Data, Result> implements Holder {
       schemaWaitMs,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }
+    if (!outcome.isFinal && isDelay(fields)) {
+      this.#delay(outcome)
+      return
+    }
     this.#isInvalid = outcome.schemaWaitMs !== undefined
     const mayDie = outcome.isFinal || this.held.job.isLastAttempt
     if ((mayDie || this.held.job.hasFailedReplay) && this.#holds(fields)) return
@@ -365,6 +407,15 @@ export class Attempt<Data, Result> implements Holder {
       )
     }
     this.#send({ claim, is: 'failed', ...outcome }, JSON.stringify(outcome).length)
+  }
+
+  /** Like a suspension, this is no failure, and the worker emits no event. */
+  #delay({ retryAfterMs = 0, repeats }: Partial<JobOutcome & { readonly is: 'failed' }>): void {
+    const delayMs = Math.max(1, retryAfterMs)
+    this.#delayMs = delayMs
+    this.#end = { type: 'suspended' }
+    const outcome = { claim: this.held.job.claim, is: 'released', delayMs, repeats } as const
+    this.#send(outcome, JSON.stringify(outcome).length)
   }
 
   /** Returns true if the job is held, because its replay has failed. */

@@ -3,7 +3,7 @@
 import { murmur2 } from '@klamm/base'
 import { once, type Timer } from '@klamm/base/env'
 import { ClaimJobs } from '@klamm/protocol'
-import { jobLimits } from '@klamm/protocol/jobs'
+import { failureWorkerPrefix, jobLimits } from '@klamm/protocol/jobs'
 import { workerIdOn } from '@klamm/protocol/suspicion'
 import { invalid } from '../../errors.ts'
 import { within } from '../../network/with-timeout.ts'
@@ -54,7 +54,9 @@ export class ClaimSource<Data, Result> implements JobSource {
     this.#worker = worker
     this.#slots = new Slots(store, host, worker, this.#pumpSoon)
     this.#owner = {
-      id: workerIdOn(id, env.localBrokerId?.(), env.brokerOwnerId?.()),
+      id:
+        (worker.onFailure ? failureWorkerPrefix : '') +
+        workerIdOn(id, env.localBrokerId?.(), env.brokerOwnerId?.()),
       label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
       version: store.context.version,
       build: () => worker.handled?.build,

@@ -2,6 +2,7 @@
 
 import type { EventHub } from '../../consumer/events.ts'
 import type { QueueBackend } from '../backend/backend.ts'
+import type { FailureLink } from '../definitions/definitions.ts'
 import type { ReplaySettings } from '../options/replay-options.ts'
 import type { BatchHandler, Job } from '../types/types.ts'
 import type { Runner } from './job-run.ts'
@@ -31,6 +32,7 @@ export interface WorkerParts<Data, Result> {
   readonly runner: Runner<Data, Result>
   /** For the worker of a definition: the job names that it has handlers for, and their hash. */
   handled?: { readonly names: ReadonlySet<string>; readonly build: number }
+  readonly onFailure?: FailureLink | undefined
   /** The option `schemaWait`. */
   schemaWaitMs?: number | undefined
   readonly inScope: JobScope

@@ -15,7 +15,7 @@ export class JobWarnings {
   readonly #queue: string
   readonly #hasListener: () => boolean
   /** Each has its own, so that many retries cannot hide a dead job. */
-  readonly #throttles: Readonly<Record<'failed' | 'dead', ReturnType<typeof byCause>>>
+  readonly #throttles: Readonly<Record<'failed' | 'dead' | 'onFailure', ReturnType<typeof byCause>>>
   readonly #postponed: LogThrottle
 
   constructor({ env }: ClientCore, queue: string, hasListener: () => boolean) {
@@ -24,7 +24,7 @@ export class JobWarnings {
     this.#log = env.log
     this.#queue = queue
     this.#hasListener = hasListener
-    this.#throttles = { failed: throttle(), dead: throttle() }
+    this.#throttles = { failed: throttle(), dead: throttle(), onFailure: throttle() }
   }
 
   /** The failure itself is not logged if the worker has a listener for `failed`. */
@@ -35,8 +35,8 @@ export class JobWarnings {
     hasRetryAfter = false,
   ): void {
     if (!hasRetryAfter && !isDead && retryAfterMs(errorFields(error), () => 0) !== undefined) {
-      const needs = 'the delay of a RetryAfterError needs a job store'
-      this.postponed({ message: `${needs}; job ${id} is retried after its ordinary back-off` })
+      const needs = 'a RetryAfterError or DelayedError needs a job store'
+      this.postponed({ message: `${needs}; job ${id} uses an attempt, and its ordinary back-off` })
     }
     if (this.#hasListener()) return
     const fields = errorFields(error)
@@ -47,6 +47,12 @@ export class JobWarnings {
       const job = { queue: this.#queue, job: name, jobId: id, attempt: attemptsMade + 1 }
       this.#log.warn(message, { ...job, stack: stackText(fields) ?? errorText(fields), suppressed })
     })
+  }
+
+  onFailureFailed(message: string, jobId: string): void {
+    this.#throttles.onFailure(message, suppressed =>
+      this.#log.warn(message, { queue: this.#queue, jobId, suppressed }),
+    )
   }
 
   postponed({ message }: Pick<Error, 'message'>): void {

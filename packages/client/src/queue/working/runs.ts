@@ -6,13 +6,15 @@ import { Headers } from '../../headers.ts'
 import { heldDelayMs } from '../common/limits.ts'
 import { type BatchLink, runLink } from '../definitions/definitions.ts'
 import { cancelledError, heldError, lockLostError, workerClosedError } from '../errors/errors.ts'
-import { asError } from '../errors/thrown.ts'
+import { isDelay } from '../errors/retry-after.ts'
+import { asError, errorFields } from '../errors/thrown.ts'
 import { hasSteps } from '../steps/host/replay-inputs.ts'
 import type { JobSteps } from '../steps/job-steps.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { bytesOf } from '../store/job-format.ts'
 import type { BatchJob, Job } from '../types/types.ts'
 import type { Attempt, AttemptContext } from './attempt.ts'
+import { failureRunner, isFailureJob } from './failure-runs.ts'
 import { MissingResult } from './job-result.ts'
 import { JobRun, type RunEnd, type Runner } from './job-run.ts'
 import type { Batching } from './job-source.ts'
@@ -74,9 +76,11 @@ export function singleRun<Data, Result>(
       abortFor(run, job.id, 'cancelled')
       return
     }
+    const { held } = attempt
+    const runner = isFailureJob(held.job) ? failureRunner(store, worker, held) : worker.runner
     trace = traceOf(context, [attempt])
-    if (trace === undefined) run.start(worker.runner)
-    else trace.around(() => run.start(worker.runner))
+    if (trace === undefined) run.start(runner)
+    else trace.around(() => run.start(runner))
   }
   return { run, start }
 }
@@ -211,6 +215,7 @@ function traceOf<Data, Result>(
   diagnostics.consumerProcess.tracePromise(() => promise, event).catch(() => {})
   return {
     around: work => event.around(work),
-    end: end => ('error' in end ? reject(end.error) : resolve()),
+    end: end =>
+      'error' in end && !isDelay(errorFields(end.error)) ? reject(end.error) : resolve(),
   }
 }

@@ -19,6 +19,7 @@ import type { HeldJob } from '../store/claim-session.ts'
 import { bytesOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import { Attempt, type AttemptContext } from './attempt.ts'
+import { isFailureJob } from './failure-runs.ts'
 import { ForbiddenJobs } from './forbidden-jobs.ts'
 import type { JobRun } from './job-run.ts'
 import type { WorkerParts } from './job-source.ts'
@@ -141,6 +142,7 @@ export class Slots<Data, Result> {
   /** Emits the cancellation of a job that has not started. */
   skip(held: HeldJob): void {
     const { store, worker } = this.#context
+    if (isFailureJob(held.job)) return
     const emit = (): void => {
       const { job } = new Attempt(this.#context, held)
       // The job may have been released just before, and the answer to that ends no attempt.
@@ -227,6 +229,7 @@ export class Slots<Data, Result> {
   }
 
   #mustRunSingly({ job }: HeldJob): boolean {
+    if (isFailureJob(job)) return true
     return job.suspicion === suspicions.alone || (job.attemptsMade > 0 && this.#mayBeLast(job))
   }
 
@@ -262,9 +265,10 @@ export class Slots<Data, Result> {
     const [first] = attempts
     if (first === undefined) return
     const { batching } = context.worker
-    const { run, start } = batching
-      ? batchRun(context, batching, attempts, this.#onEnd, this.#spare)
-      : singleRun(context, first, this.#onEnd)
+    const { run, start } =
+      batching && !isFailureJob(first.held.job)
+        ? batchRun(context, batching, attempts, this.#onEnd, this.#spare)
+        : singleRun(context, first, this.#onEnd)
     this.#runs.add(run)
     if (first.held.job.suspicion !== suspicions.alone) context.worker.inScope(start)
     else this.#aloneTimer = this.#clock.setTimer(aloneDelayMs, () => context.worker.inScope(start))

@@ -18,6 +18,8 @@ import {
 } from '../common/limits.ts'
 import {
   buildOf,
+  type FailureLink,
+  failureLink,
   handleOnly,
   retire,
   type ThreadLink,
@@ -99,7 +101,11 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     backend: Backend<Data, Result>,
     handler: JobHandler<Data, Result> | URL | string,
     options: WorkerOptions &
-      ReplayOptions & { readonly [threadLink]?: ThreadLink; readonly [replayLink]?: ReplayLink },
+      ReplayOptions & {
+        readonly [threadLink]?: ThreadLink
+        readonly [replayLink]?: ReplayLink
+        readonly [failureLink]?: FailureLink | undefined
+      },
     batching?: Batching<Data, Result>,
   ) {
     const { core, name: queueName } = context
@@ -135,6 +141,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     this.#parts = {
       name,
       runner,
+      onFailure: options[failureLink],
       inScope: jobScope(),
       batching,
       timeoutMs,
@@ -256,7 +263,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
 
   /** @private Declares the names of the jobs that its handler does not release. Call it at once. */
   [handleOnly](names: readonly string[], declared?: object): void {
-    const build = buildOf(names, declared)
+    const build = buildOf(names, declared, this.#parts.onFailure !== undefined)
     this.#parts.handled = { names: new Set(names), build }
   }
 

@@ -40,6 +40,7 @@ export function importDead(store: Store, given: JobOperations['importDead'][0]):
   const at = Math.min(failedAt, nowMs)
   Object.assign(job, { state: 'dead', at, timestamp: at, attemptsMade, hasRecord: true })
   setError(store, job, given)
+  extrasOf(job).handledAt = at
   listJob(store, job)
   return true
 }

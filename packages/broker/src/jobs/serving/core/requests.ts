@@ -342,7 +342,8 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     claim,
     isUnstarted: optional(boolean),
     passed: optional(count),
-    delayMs: optional(integer(1, 86_400_000)),
+    delayMs: optional(integer(1, 3_155_760_000_000)),
+    repeats: optional(list(count, limits.steps)),
     lacks: optional(oneOf(['handler'])),
     held: optional(
       object<StepHold>({
