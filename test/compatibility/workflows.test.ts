@@ -73,7 +73,7 @@ async function expectWaitingJobsRun(kafka: Kafka) {
 }
 
 describe.each(recorded)('release %s', (release, { recordedAtMs, stored }) => {
-  // This job was still in `Q.later`. In the store, these two fields tell when it arrived and is due.
+  // This job was still in `Q.later`. In the store, these fields tell when it arrived and is due.
   if (release === '0.4.0') {
     const job = stored.queues.later.jobs.unchanged
     Object.assign(job, { addedAt: expect.any(Number), timestamp: job.runAt })
