@@ -97,8 +97,6 @@ spec:
               valueFrom: { secretKeyRef: { name: orders, key: metrics-token } }
             # Pods get their disks back, so a pod that scaling adds need not copy the data.
             - { name: KLAMM_BROKER_CONFIG_KLAMM_AUTOPILOT_DEPLOY_WINDOW_MS, value: "0" }
-            # A second crash loses no disk, so the jobs of a crashed pod need not wait long for it.
-            - { name: KLAMM_BROKER_CONFIG_KLAMM_INTERRUPTED_JOB_HOLD_MS, value: "10000" }
           ports:
             - { name: http, containerPort: 8080 }
             - { name: peers, containerPort: 9192 }

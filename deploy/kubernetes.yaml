@@ -71,8 +71,6 @@ spec:
             - { name: KLAMM_BROKER_ALLOW_UNAUTHENTICATED, value: metrics }
             # Pods get their disks back, so a pod that scaling adds need not copy the data.
             - { name: KLAMM_BROKER_CONFIG_KLAMM_AUTOPILOT_DEPLOY_WINDOW_MS, value: "0" }
-            # A second crash loses no disk, so the jobs of a crashed pod need not wait long for it.
-            - { name: KLAMM_BROKER_CONFIG_KLAMM_INTERRUPTED_JOB_HOLD_MS, value: "10000" }
             # The next four are only for clients other than broker.client().
             - { name: KLAMM_BROKER_CLIENTS_LISTEN, value: "0.0.0.0:9092" }
             - name: KLAMM_BROKER_CLIENTS_ADVERTISE

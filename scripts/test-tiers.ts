@@ -42,7 +42,7 @@ const slowSimulations: Readonly<Record<string, readonly string[]>> = {
   costs: ['budgets'],
   definitions: ['deploys'],
   disaster: ['disaster'],
-  elastic: ['alerts', 'crashing-jobs', 'quiet', 'simulation'],
+  elastic: ['alerts', 'crashing-jobs', 'lost-machines', 'quiet', 'simulation'],
   explain: ['explain', 'explain-unseen'],
   groups: ['new-partitions', 'recreated-topics'],
   jobs: [

@@ -39,6 +39,7 @@ export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number
     process: env.process ?? (env.random === undefined ? thisProcess() : undefined),
     localBrokerId: env.localBrokerId,
     brokerOwnerId: env.brokerOwnerId,
+    isBrokerCutOff: env.isBrokerCutOff,
     probe: env.probe,
     startProblem: env.startProblem,
   }

@@ -23,6 +23,11 @@ export interface ClientEnv {
   readonly localBrokerId?: (() => number) | undefined
   /** @private Names this process, if no other can run that broker until its workers have ended. */
   readonly brokerOwnerId?: (() => string | undefined) | undefined
+  /**
+   * @private Whether that broker has lost touch with its cluster. Set only if it has its own
+   * thread, so that no handler can silence it.
+   */
+  readonly isBrokerCutOff?: (() => boolean) | undefined
   /** @private Set in a program of `simulate`. */
   readonly probe?: ClientProbe | undefined
   /** @private For `startBroker`: what its instance waits for, until it has been ready once. */

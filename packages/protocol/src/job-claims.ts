@@ -216,5 +216,7 @@ export interface ClaimJobsResult {
   readonly numbersSteps?: boolean | undefined
   /** The worker gets no jobs, because the queue has state and the request had no `followers`. */
   readonly needsState?: boolean | undefined
+  /** Whether the jobs of a group run one at a time. */
+  readonly isOrdered?: boolean | undefined
   readonly lockMs: number
 }

@@ -14,11 +14,15 @@ export type Suspicion = (typeof suspicions)[keyof typeof suspicions]
 /**
  * The id of a job store's worker ends with the id of the broker in its process, if there is one.
  * `ownerId`, in lower-case letters and digits, names the process if that has locked the broker's
- * directory.
+ * directory. `hasThread`: the broker runs in a thread, so a blocked handler does not silence it.
  */
-export function workerIdOn(id: string, brokerId = -1, ownerId?: string): string {
+export function workerIdOn(id: string, brokerId = -1, ownerId?: string, hasThread = false): string {
   if (brokerId < 0) return id
-  return ownerId === undefined ? `${id}@${brokerId}` : `${id}~${ownerId}@${brokerId}`
+  return `${id}${hasThread ? '^' : ''}${ownerId === undefined ? '' : `~${ownerId}`}@${brokerId}`
+}
+
+export function hasBrokerThread(workerId: string): boolean {
+  return /\^(~[0-9a-z]{1,16})?@\d{1,10}$/.test(workerId)
 }
 
 export function ownerOfWorker(id: string): string | undefined {

@@ -79,6 +79,21 @@ test('a job stalls although the clock was ahead when its leader started', async 
   expect(await sweepTwice()).toEqual(['1'])
 })
 
+test('a job stalls although its leader restarts more often than its lock lasts', async () => {
+  const { site, process, app, queue, worker, settle } = await start()
+  await settle(app.add(queue, 1))
+  await settle(claim(process('killed').worker('b', { lockDuration: 30_000 }), 'a'))
+  site.world.node('killed').crash('process')
+  const stalled: string[] = []
+  for (const _ of [1, 2, 3]) {
+    site.cluster.crash(1, 'process')
+    site.cluster.start(1)
+    await site.runFor(20_000)
+    stalled.push(...(await settle(worker.moveStalledJobsToWait())))
+  }
+  expect(stalled).toEqual(['1'])
+})
+
 test('a window of the rate limit is not prolonged by a clock that was ahead', async () => {
   const { site, queue, settle } = await start()
   site.cluster.node(1).setWallOffset(3_600_000)

@@ -10,16 +10,27 @@ const plain = {
   throwsFirst: false,
   bystanders: 0,
   isOrdered: false,
+  losesAddress: false,
 }
 const unreplaced = { ...plain, replaceAfterMs: 3_600_000 }
 
 test.each([
   ['on disks that do not last', { bystanders: 5, isOrdered: true }],
+  ['in containers whose disks and addresses vanish', { losesAddress: true, bystanders: 5 }],
+  ['in containers that keep their disks', { losesAddress: true, keepsDisks: true }],
+  ['and its address after it has thrown', { losesAddress: true, throwsFirst: true }],
   ['after its handler has thrown', { throwsFirst: true }],
   ['on a lone instance', { instances: 1, keepsDisks: true, replaceAfterMs: 1_000 }],
 ])('a job that kills its process %s ends as a dead letter', async (_, given) => {
   expect(await simulateCrashingJob(1, { ...plain, ...given })).toBeUndefined()
 })
+
+test.each([32086657098080, 94950099817456])(
+  'a job that throws and then kills its process is the only dead letter (seed %i)',
+  async seed => {
+    expect(await simulateCrashingJob(seed)).toBeUndefined()
+  },
+)
 
 test('held jobs are shown, hold up no others, and run when they are promoted', async () => {
   const service = new CrashingService(2, { ...unreplaced, bystanders: 450 })

@@ -2,7 +2,7 @@
 // it. The quorum survives, other jobs go on, and only that job is a dead letter (invariant JOB-30).
 
 import { addressText, type Env } from '@klamm/base/env'
-import { type Job, Kafka, type Queue } from '@klamm/client'
+import { type Job, type JobContext, Kafka, type Queue } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { ClusterNetwork } from '../../../packages/node/src/join/cluster-network.ts'
 import { demand } from '../violation.ts'
@@ -20,7 +20,17 @@ export interface Crashes {
   /** How many jobs of 3 s each instance is running when the first one dies. */
   readonly bystanders: number
   readonly isOrdered: boolean
+  /** Whether an instance's address vanishes when its process has ended, as a container's does. */
+  readonly losesAddress?: boolean
   readonly config?: Readonly<Record<string, string>>
+}
+
+export interface LongRun {
+  readonly id: string
+  readonly slot: number
+  readonly startMs: number
+  readonly attemptsMade: number
+  endMs?: number
 }
 
 const never = new AbortController().signal
@@ -33,6 +43,9 @@ export class CrashingService {
   kills = 0
   /** The kills that left no majority of the voters. */
   lostQuorums = 0
+  /** The runs of the jobs that are named `long`, and take a minute. */
+  readonly longRuns: LongRun[] = []
+  readonly workers: { concurrency: number }[] = []
   readonly #withWorker = new WeakSet<Env>()
 
   constructor(seed: number, given: Partial<Crashes> = {}) {
@@ -46,6 +59,7 @@ export class CrashingService {
       throwsFirst: random.chance(0.3),
       bystanders: random.pick([0, 5, 250]),
       isOrdered: random.chance(0.3),
+      losesAddress: random.chance(0.3),
       ...given,
     }
     const size = { slots: [1, 2, 3, 4, 5], expect: Math.min(instances, 3), dataBrokers: 3 }
@@ -101,12 +115,18 @@ export class CrashingService {
     return this.wait(new Promise(resolve => this.world.scheduler.after(ms, resolve)))
   }
 
-  #open(env: Env, brokerId = -1): Promise<Queue> {
+  #open(env: Env, brokerId = -1, isBrokerCutOff?: () => boolean): Promise<Queue> {
     const { joinHosts, resolve } = this.fleet
     const join = joinHosts.map(host => ({ kind: 'tcp', host, port: peerPort }) as const)
     const network = new ClusterNetwork({ ...env, sockets: env.peers, resolve, join })
     const ownerId = `${this.kills}`
-    const own = { ...env, network, localBrokerId: () => brokerId, brokerOwnerId: () => ownerId }
+    const own = {
+      ...env,
+      network,
+      localBrokerId: () => brokerId,
+      brokerOwnerId: () => ownerId,
+      isBrokerCutOff,
+    }
     const kafka = new Kafka({ brokers: join.map(addressText), env: own })
     const backoff = { type: 'fixed', delay: 1_000 } as const
     return kafka.queue('orders', { attempts: 3, backoff, ordered: this.crashes.isOrdered })
@@ -117,7 +137,18 @@ export class CrashingService {
     if (env === undefined || !broker?.isServing || this.#withWorker.has(env)) return
     this.#withWorker.add(env)
     const { throwsFirst, bystanders } = this.crashes
-    const run = async ({ name, attemptsMade }: Job<unknown>): Promise<void> => {
+    const { scheduler } = this.world
+    const run = async (
+      { id, name, attemptsMade }: Job<unknown>,
+      { signal }: JobContext,
+    ): Promise<void> => {
+      if (name === 'long') {
+        const long: LongRun = { id, slot: instance.slot, startMs: scheduler.nowMs, attemptsMade }
+        this.longRuns.push(long)
+        await env.clock.sleep(60_000, signal).finally(() => {
+          long.endMs = scheduler.nowMs
+        })
+      }
       // A job that was interrupted twice runs alone, so hundreds of them would take long.
       if (name === 'slow' && attemptsMade < 2) await env.clock.sleep(3_000, never)
       if (name !== 'killer') return void this.completed.push(name)
@@ -125,8 +156,13 @@ export class CrashingService {
       if (!throwsFirst) await env.clock.sleep(1_000, never)
       throw new Error('the first of two promises was rejected')
     }
-    this.#open(env, broker.quorum.status.id.nodeId).then(
-      queue => queue.worker(run, { concurrency: bystanders + 2 }).on('error', () => {}),
+    let isCutOff = false
+    broker.quorum.onCutOff(now => {
+      isCutOff = now
+    })
+    this.#open(env, broker.quorum.status.id.nodeId, () => isCutOff).then(
+      queue =>
+        this.workers.push(queue.worker(run, { concurrency: bystanders + 2 }).on('error', () => {})),
       () => this.#withWorker.delete(env),
     )
   }
@@ -138,6 +174,8 @@ export class CrashingService {
     this.kills += 1
     if (crashes.keepsDisks) fleet.crash(slot, 'process')
     else fleet.remove(slot, 'process')
+    // Its sockets are closed by now, but no connection to it is refused.
+    if (crashes.losesAddress) this.world.network.nodeDied(fleet.node(slot).name, 'power')
     const running = fleet.brokers.map(({ quorum }) => quorum.status.id.nodeId)
     const left = voters.filter(({ nodeId }) => running.includes(nodeId))
     if (crashes.instances > 1 && 2 * left.length <= voters.length) this.lostQuorums += 1

@@ -2,6 +2,7 @@
 // client, by seed.
 
 import { simulateCrashingJob } from '../elastic/crashing-jobs.ts'
+import { simulateLostMachine } from '../elastic/lost-machines.ts'
 import { runSeeds } from '../seeds.ts'
 import { simulateAging } from './aging.ts'
 import { simulateErasure } from './erasure.ts'
@@ -29,7 +30,7 @@ const clientRuns = [
   simulateErasureAcrossQueues,
 ]
 
-/** One seed in this many also runs a job that kills its instances, for minutes of virtual time. */
+/** One seed in this many also runs a job that kills its instances, and one loses a machine. */
 const crashingEvery = 16
 
 await runSeeds({
@@ -43,9 +44,16 @@ await runSeeds({
     const withClient = clientRuns[seed % clientRuns.length] ?? simulateNames
     const { failure, traceHash, calls } = await withClient(seed, 2 * durationMs)
     const ofCrash = seed % crashingEvery === 0 ? await simulateCrashingJob(seed) : undefined
+    const isLoss = seed % crashingEvery === 1
+    const ofLoss = isLoss
+      ? await simulateLostMachine(seed).then(
+          () => undefined,
+          (error: Error) => error,
+        )
+      : undefined
     return {
       ...stores,
-      failure: stores.failure ?? failure ?? ofCrash,
+      failure: stores.failure ?? failure ?? ofCrash ?? ofLoss,
       traceHash: stores.traceHash + traceHash,
       calls,
     }

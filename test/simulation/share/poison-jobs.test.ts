@@ -21,6 +21,22 @@ test.each<[PoisonOptions, number]>([
   expect(await runPoisonJobs(1, { ...options, isStore: true })).toBe(kills)
 })
 
+test.each([
+  // Its retry is due while a job of the other queue runs alone, or just before that could start.
+  { backoffMs: 6_000, killAfterMs: 200 },
+  { backoffMs: 5_500, killAfterMs: 900 },
+])('nor does a job that throws before the kill take others with it: %j', async options => {
+  const given = {
+    ...options,
+    attempts: [3, 1],
+    concurrency: 1,
+    poison: [0],
+    isStore: true,
+    throwsFirst: true,
+  }
+  expect(await runPoisonJobs(1, given)).toBe(3)
+})
+
 test('a suspect that waits for a suspect of another queue does not block it for good', async () => {
   const world = new SimWorld({ seed: 1 })
   const { scheduler } = world

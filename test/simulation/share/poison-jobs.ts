@@ -18,6 +18,9 @@ export interface PoisonOptions {
   /** The jobs of the first queue that kill their process. */
   readonly poison?: readonly number[]
   readonly killAfterMs?: number
+  /** Whether such a job throws at once, so that its worker reports a failure before the kill. */
+  readonly throwsFirst?: boolean
+  readonly backoffMs?: number
   readonly processes?: number
   /** For each queue in each process. */
   readonly workers?: number
@@ -51,10 +54,11 @@ export async function runPoisonJobs(seed: number, options: PoisonOptions): Promi
 
 async function operate(world: SimWorld, options: PoisonOptions): Promise<number> {
   const { rounds = 1, poison = [4], processes = 1, partitions = 1 } = options
+  const backoff = { type: 'fixed', delay: options.backoffMs ?? 1_000 } as const
   const env = world.node('operator').start()
   const kafka = new Kafka({ brokers, env })
   for (const [i, attempts] of options.attempts.entries()) {
-    if (options.isStore) await kafka.queue(`q${i}`, { attempts, partitions })
+    if (options.isStore) await kafka.queue(`q${i}`, { attempts, partitions, backoff })
     else await createShareQueue(kafka, `q${i}`, { attempts, partitions })
     for (let n = 0; n < 10 * rounds; n++) {
       const name = i === 0 && poison.includes(n) ? 'poison' : 'good'
@@ -106,6 +110,7 @@ function startProcess(world: SimWorld, name: string, options: PoisonOptions, onK
           node.crash('process')
           world.scheduler.after(1_000, () => void start())
         })
+        if (options.throwsFirst) throw new Error('the first of two promises was rejected')
       }
       await env.clock.sleep(1_500)
     }

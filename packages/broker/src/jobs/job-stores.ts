@@ -7,6 +7,7 @@ import type { BrokerLayers } from '../config/effective.ts'
 import type { IndexStore } from '../log-index/index-store.ts'
 import { IndexedReplicas, type IndexServices } from '../log-index/indexed-replicas.ts'
 import { demotedBrokers } from '../metadata/image/demotions.ts'
+import { silentBrokers } from '../metadata/image/silent-brokers.ts'
 import type { MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { JobStoreReport } from '../metrics/report.ts'
@@ -68,6 +69,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly #file = { peakLength: 0 }
   /** The replica with the largest log, when all were last compared. */
   #largest: StoreReplica | undefined
+  #silent: readonly number[] = []
   #evicting: Timer | undefined
   #confirmedMs = Number.NEGATIVE_INFINITY
 
@@ -148,6 +150,11 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   publish(changes: MetadataChanges): void {
     this.#replicas.deleteStrays()
     this.forwarders.metadataChanged(changes)
+    const silent = silentBrokers(changes.after)
+    if (silent.join() !== this.#silent.join()) {
+      this.#silent = silent
+      for (const replica of this.replicas()) if (replica.leading) this.#replicas.wake(replica)
+    }
     // The new metadata becomes current only after all publishers have returned.
     if (this.#readers.changed(changes)) this.#rereadRules.schedule()
   }
@@ -235,6 +242,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
       },
       instances: () => instancesOf(partition, image(), layers(), this.#options.voterIds()),
       demoted: () => demotedBrokers(image()),
+      silent: () => this.#silent,
       confirm: maxAgeMs => this.#confirm(maxAgeMs),
       wake: () => replicas.wake(replica),
       wakeInBackground: () => replicas.wakeInBackground(replica),

@@ -42,7 +42,7 @@ export interface PeerChannelOptions {
   /** The client id that the peer sees in its logs. */
   readonly clientId: string
   /** Called when an established connection is lost, unless this channel was disposed. */
-  readonly onLost?: (brokerId: number) => void
+  readonly onLost?: (brokerId: number, isTimeout: boolean) => void
 }
 
 /** Marks a frame that a leader sends of its own accord. No request has this id. */
@@ -363,7 +363,8 @@ export class PeerChannel implements AsyncDisposable {
     const listener = this.#pushListener
     this.#pushListener = undefined
     listener?.onLost()
-    if (!this.#closed.signal.aborted) this.#options.onLost?.(this.brokerId)
+    const isTimeout = cause instanceof NetworkError && cause.code === 'timeout'
+    if (!this.#closed.signal.aborted) this.#options.onLost?.(this.brokerId, isTimeout)
   }
 }
 

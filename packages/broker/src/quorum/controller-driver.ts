@@ -36,6 +36,8 @@ export interface ControllerDriverOptions {
   /** Returns the metadata image built from the committed records. */
   readonly image: () => MetadataImage
   readonly raft: () => RaftDriver
+  /** Whether a broker that no longer responds has left its connections open. */
+  readonly isSilent?: (brokerId: number) => boolean
   /** Called when this broker becomes the active controller. */
   readonly onActive: () => void
   readonly onBug: (error: unknown) => void
@@ -276,11 +278,13 @@ export class ControllerDriver implements ControllerService {
   }
 
   #onTimer(): void {
-    const { clock, balanceIntervalMs, isLeaderRebalanceEnabled, log } = this.#options
+    const { clock, balanceIntervalMs, isLeaderRebalanceEnabled, log, isSilent } = this.#options
     const nowMs = clock.monotonicMs()
-    void this.#runInternal(controller => controller.expireSessions(nowMs)).then(fenced => {
-      if (fenced !== undefined && fenced.length > 0) log.warn('brokers fenced', { fenced })
-    })
+    void this.#runInternal(controller => controller.expireSessions(nowMs, isSilent)).then(
+      fenced => {
+        if (fenced !== undefined && fenced.length > 0) log.warn('brokers fenced', { fenced })
+      },
+    )
     void this.#runInternal(controller => controller.recoverLeaderless(maxBalancedPerRound))
     if (nowMs >= this.#nextBalanceMs) {
       this.#nextBalanceMs = nowMs + balanceIntervalMs

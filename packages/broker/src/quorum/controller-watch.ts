@@ -15,6 +15,8 @@ export interface ControllerWatchOptions {
   readonly probe: ((signal: AbortSignal) => Promise<PeerStates>) | undefined
   /** Called now and then while elections find no controller. */
   readonly onLost?: () => void
+  /** Called when `isCutOff` changes. */
+  readonly onCutOff?: (isCutOff: boolean) => void
   readonly onFailure: (error: unknown) => void
 }
 
@@ -31,6 +33,7 @@ export class ControllerWatch implements Disposable {
   readonly #options: ControllerWatchOptions
   #state: 'new' | 'elected' | 'electing' | 'lost' | 'stopped' = 'new'
   #hasHadController = false
+  #isCutOff = false
   #timer: Timer | undefined
   #probing: AbortController | undefined
   #peers: PeerStates | undefined
@@ -47,6 +50,11 @@ export class ControllerWatch implements Disposable {
     const voters = `a majority of the voters (broker ${ids.join(', ')}) is down or out of reach`
     const remedy = this.#options.probe === undefined ? `; ${noControllerRemedy}` : ''
     return `no controller is elected, because ${voters}${remedy}`
+  }
+
+  /** Whether the controller is lost, and nothing shows that the other brokers lack one too. */
+  get isCutOff(): boolean {
+    return this.#isCutOff
   }
 
   start(): void {
@@ -82,6 +90,15 @@ export class ControllerWatch implements Disposable {
     this.#timer?.cancel()
     this.#probing?.abort()
     this.#peers = undefined
+    this.#checkCutOff()
+  }
+
+  #checkCutOff(): void {
+    const isLost = this.#state === 'lost' && this.#hasHadController
+    const isCutOff = isLost && (this.#peers === undefined || mayBeCutOff(this.#peers))
+    if (isCutOff === this.#isCutOff) return
+    this.#isCutOff = isCutOff
+    this.#options.onCutOff?.(isCutOff)
   }
 
   async #keepProbing(
@@ -94,6 +111,7 @@ export class ControllerWatch implements Disposable {
       signal.throwIfAborted()
       const before = this.#headline
       this.#peers = peers
+      this.#checkCutOff()
       if (this.#state === 'lost' && this.#headline !== before) this.#warn()
     }
   }
@@ -108,6 +126,7 @@ export class ControllerWatch implements Disposable {
     this.#timer = this.#options.clock.setTimer(delayMs, () => {
       this.#state = 'lost'
       this.#options.onLost?.()
+      this.#checkCutOff()
       this.#warn()
       this.#warnIn(times.warning)
     })

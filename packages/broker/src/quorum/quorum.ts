@@ -34,6 +34,7 @@ import { ControllerDriver } from './controller-driver.ts'
 import { ControllerWatch } from './controller-watch.ts'
 import type { LastContact } from './last-contact.ts'
 import { MetadataLoader } from './metadata-loader.ts'
+import { PeerContacts } from './peer-contacts.ts'
 import {
   lacksRecords,
   type PeerAddress,
@@ -120,6 +121,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
   readonly #controllerWatch: ControllerWatch
   readonly controller: ControllerDriver
   readonly #firstImage = Promise.withResolvers<void>()
+  readonly #contacts = new PeerContacts()
+  #tellCutOff: ((isCutOff: boolean) => void) | undefined
   #hasStarted = false
   #isStopped = false
   #lastRole: Role | undefined
@@ -148,6 +151,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       isLeaderRebalanceEnabled: options.isLeaderRebalanceEnabled,
       image: () => this.#loader.image,
       raft: () => this.#raft,
+      isSilent: brokerId => this.#contacts.isLeftOpen(brokerId),
       onActive: () => this.#probeBrokers(),
       onBug: onFailure,
     })
@@ -196,6 +200,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       voterIds: () => this.voterIds,
       lacksRecords: () => this.lacksRecords,
       onLost: () => options.lastContact?.lost(),
+      onCutOff: isCutOff => this.#tellCutOff?.(isCutOff),
       probe: options.probePeers && (signal => this.probePeers(signal)),
       onFailure,
     })
@@ -301,9 +306,10 @@ export class Quorum implements MetadataService, AsyncDisposable {
     if (packet === undefined) return
     this.#options.onPacket?.(packet)
     this.#unheard?.delete(packet.from.nodeId)
+    const nowMs = this.#options.clock.monotonicMs()
+    this.#contacts.heard(packet.from.nodeId, nowMs)
     const last = this.#lastLeader
-    if (last?.brokerId === packet.from.nodeId)
-      last.lastContactMs = this.#options.clock.monotonicMs()
+    if (last?.brokerId === packet.from.nodeId) last.lastContactMs = nowMs
     this.#raft.step(packet)
     const isOfQuorum = this.#lastRole === 'leader' || this.controllerId === packet.from.nodeId
     if (isOfQuorum && !this.#isStopped) this.#options.lastContact?.heard()
@@ -312,6 +318,20 @@ export class Quorum implements MetadataService, AsyncDisposable {
     // With another live voter, either candidate may still win.
     if (message.term === this.#replacingTerm && this.voterIds.length === 3)
       this.#campaigns.rivalAsked(message.term)
+  }
+
+  /**
+   * Calls `tell` when this broker has lost its controller while the others may still have one, and
+   * when that ends. They may be giving the jobs of this instance to other workers.
+   */
+  onCutOff(tell: (isCutOff: boolean) => void): void {
+    this.#tellCutOff = tell
+    tell(this.#controllerWatch.isCutOff)
+  }
+
+  /** Call when a connection to a broker has ended for another reason than the broker's silence. */
+  connectionClosed(brokerId: number): void {
+    this.#contacts.closed(brokerId, this.#options.clock.monotonicMs())
   }
 
   /**
@@ -410,7 +430,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
     await this.#raft[Symbol.asyncDispose]()
   }
 
-  readonly #publish: MetadataPublisher['publish'] = ({ after }) => {
+  readonly #publish: MetadataPublisher['publish'] = ({ after, brokers }) => {
+    for (const each of brokers) if (each.after === undefined) this.#contacts.forget(each.brokerId)
     this.#firstImage.resolve()
     this.#raft.node.setSlowNodes(demotedBrokers(after))
   }

@@ -61,7 +61,7 @@ export class QueueContext {
     const name = (this.given.options.name ?? clientId).slice(0, 200)
     this.#id ??= `${name}-${randomId(env.random, 8)}`
     // A new instance has no broker id until it has joined, which is before its first request.
-    return workerIdOn(this.#id, env.localBrokerId?.())
+    return workerIdOn(this.#id, env.localBrokerId?.(), undefined, env.isBrokerCutOff !== undefined)
   }
 
   now(): number {

@@ -87,6 +87,8 @@ export type FromNode =
   | { readonly kind: 'registryPort'; readonly port: number }
   /** See `Broker.onHandOverDue`. */
   | { readonly kind: 'handOverDue'; readonly isDue: boolean }
+  /** See `Quorum.onCutOff`. */
+  | { readonly kind: 'cutOff'; readonly isCutOff: boolean }
   /**
    * One line of log output. `unread` counts the characters that the parent has not read yet. The
    * counter is in shared memory, so it is present only if the broker runs in a thread.

@@ -47,6 +47,7 @@ function served(parent: NodeParent, broker: HostBroker, log: Logger): ServedBrok
   broker.onIds(ids => parent.post({ kind: 'ids', ids }))
   broker.onRegistryPort(port => parent.post({ kind: 'registryPort', port }))
   broker.onHandOverDue(isDue => parent.post({ kind: 'handOverDue', isDue }))
+  broker.onCutOff(isCutOff => parent.post({ kind: 'cutOff', isCutOff }))
   const leaving = new AbortController()
   const leave = (): Promise<void> =>
     broker.leave(leaving.signal).then(

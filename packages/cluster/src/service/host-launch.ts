@@ -25,6 +25,8 @@ export interface HostEvents {
   readonly onRegistryPort: (port: number) => void
   /** See `Broker.onHandOverDue`. */
   readonly onHandOverDue: (isDue: boolean) => void
+  /** See `Quorum.onCutOff`. Only a broker in a thread calls it. */
+  readonly onCutOff: (isCutOff: boolean) => void
   /** See `HostBrokerOptions`. */
   readonly beforeTakeOver: (() => Promise<string | undefined>) | undefined
   /** See `ExitingThread.onUnfinished`. Nothing asynchronous runs afterwards. */
@@ -102,6 +104,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
     if (message.kind === 'ids') events.onIds(message.ids)
     if (message.kind === 'registryPort') events.onRegistryPort(message.port)
     if (message.kind === 'handOverDue') events.onHandOverDue(message.isDue)
+    if (message.kind === 'cutOff') events.onCutOff(message.isCutOff)
     if (message.kind !== 'state') return
     asked?.resolve(message.state)
     asked = undefined

@@ -89,6 +89,10 @@ export class HostMember implements Member {
     return this.#status.ids?.clusterId ?? ''
   }
 
+  get isCutOff(): Member['isCutOff'] {
+    return this.#options.mode === 'worker' ? () => this.#status.isCutOff === true : undefined
+  }
+
   get route(): Route {
     const owner = { status: () => this.#status, portSecret: () => this.#portSecret }
     this.#route ??= hostRoute(this.#options.settings, owner, this.#options)

@@ -77,6 +77,8 @@ export interface Member {
   readonly route: Route
   /** Undefined without a disk. */
   readonly settings?: BrokerSettings
+  /** See `ClientEnv.isBrokerCutOff`. */
+  readonly isCutOff?: (() => boolean) | undefined
   /** The URLs of the schema registry of the host's broker, or why there are none. */
   readonly registry: RegistryUrls | string
   /** Rejects with `signal.reason`, which the caller must abort before it calls `stop`. */
@@ -95,6 +97,8 @@ export interface Member {
 /** What the processes of a host know about their broker. Plain data. */
 export interface BrokerStatus extends OwnerStatus {
   readonly hasBeenReady: boolean
+  /** See `Quorum.onCutOff`. */
+  readonly isCutOff?: boolean | undefined
   /** Why it crashed or is lost. */
   readonly error?: string | undefined
   /** Undefined until the broker has its ids. */

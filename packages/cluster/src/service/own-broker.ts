@@ -215,6 +215,9 @@ export class OwnBroker implements BrokerView {
       onHandOverDue: isDue => {
         this.#isHandOverDue = isDue
       },
+      onCutOff: isCutOff => {
+        if (isCutOff !== (this.#status.isCutOff === true)) this.#update({ isCutOff })
+      },
       beforeTakeOver: this.#options.beforeTakeOver,
       onUnfinishedExit: () => {
         const problem = 'data that the other instances or its backup may lack'

@@ -194,6 +194,7 @@ export class ServiceBroker implements AsyncDisposable {
     const env = {
       localBrokerId: () => this.id,
       brokerOwnerId: () => (this.#ownsBroker ? this.#ownerId : undefined),
+      isBrokerCutOff: this.#member.isCutOff,
       startProblem,
       ...(this.#policy.isOnDemand && onDemandEnv),
       ...options.env,

@@ -105,6 +105,7 @@ export class HostBroker {
   #tellIds: (() => void) | undefined
   #tellRegistryPort: (() => void) | undefined
   #watchHandOver: (() => void) | undefined
+  #watchCutOff: (() => void) | undefined
   #restoreWatch: RestoreWatch | undefined
   #recovery: RecoveryRestart | undefined
   /** The latest restart for a recovery. Never rejects. */
@@ -172,6 +173,13 @@ export class HostBroker {
   onHandOverDue(tell: (isDue: boolean) => void): void {
     const watch = (): void => this.#broker?.onHandOverDue(tell)
     this.#watchHandOver = watch
+    this.#opened.then(watch, watch)
+  }
+
+  /** See `Quorum.onCutOff`. */
+  onCutOff(tell: (isCutOff: boolean) => void): void {
+    const watch = (): void => this.#broker?.quorum.onCutOff(tell)
+    this.#watchCutOff = watch
     this.#opened.then(watch, watch)
   }
 
@@ -313,6 +321,7 @@ export class HostBroker {
     this.#tellIds?.()
     this.#tellRegistryPort?.()
     this.#watchHandOver?.()
+    this.#watchCutOff?.()
   }
 
   #restart(

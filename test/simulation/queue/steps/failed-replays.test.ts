@@ -67,6 +67,8 @@ test.for(Object.entries(faults))('a build that %s loses no undo', ([, fault]) =>
     await service.deploy(saga(service, fault.at), fault.options, fault.worker)
     await service.orders.cancel('a')
     await service.rest()
+    // A handler that ignores its timeout has 30 s more.
+    if (fault.error === 'timeout') await service.world.clock.sleep(30_000)
     const error = (await service.job())?.held?.error
     if (fault.step === 'charge') expect(error).toContain(fault.error)
     await service.deploy(saga(service))

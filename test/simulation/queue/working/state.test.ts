@@ -309,7 +309,7 @@ test(
   onStore(async (kafka, world) => {
     const { queue, added } = await busyKey(kafka, 100)
     queue.worker(async (job, context) => {
-      if (job.data === 50) await world.clock.sleep(60_000)
+      if (job.data === 50) await world.clock.sleep(60_000, context.signal)
       return sum(job, context)
     })
     await expectCounts(world, queue, { active: 1, waiting: 49 })

@@ -122,6 +122,7 @@ test(
     await queue.addBulk(
       ['returns', 'hangs', 'quick'].map(name => ({ name, data: 1, opts: { jobId: name } })),
     )
+    await world.clock.sleep(30_000)
     await expectCounts(world, queue, { dead: 2 })
     expect(reasons).toMatchObject([{ code: 'ERR_JOB_TIMEOUT' }])
     expect(events).toEqual([

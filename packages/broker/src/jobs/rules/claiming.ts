@@ -30,7 +30,7 @@ import { validationsOf } from '../state/validation-rows.ts'
 import { rowsUpTo, rowUpTo } from '../state/versions.ts'
 import { isShareMember, type Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
-import { holdMsOf, releaseHeld } from './crash-holds.ts'
+import { holdMsOf, releaseHeld, suspicionOf } from './crash-holds.ts'
 import { passesOver } from './declining.ts'
 import { leftToOthers } from './demoted-workers.ts'
 import { allowedFollowers } from './key-runs.ts'
@@ -251,7 +251,7 @@ function startJob(
     if (follows === undefined) holdJob(store, job, nowMs + holdMs)
     return false
   }
-  const { suspicion } = job
+  const suspicion = suspicionOf(store, job)
   const isAlone = suspicion === suspicions.alone
   // A job that runs alone is its worker's only suspect, so that a crash can be blamed on it.
   if (suspicion > (worker.hasAlone ? suspicions.none : worker.maxSuspicion)) return false
@@ -274,10 +274,11 @@ function startJob(
     countStart(meta.starts, store.rules.rate, nowMs)
     countStart(group.starts, rateOf(store, group), nowMs)
   }
-  store.workers.claimed(worker, [number, job.start], suspicion)
+  store.workers.claimed(worker, [number, job.start], job.suspicion)
   restartOutput(store, job)
   moveJob(store, job, 'active')
   const claimed = claimedJobOf(store, job, claiming.groups)
+  claimed.suspicion = suspicion || undefined
   if (isUndoing(job)) Object.assign(claimed, claimedUndo(store, job))
   if (follows !== undefined) claimed.follows = follows
   else if (worker.followers !== undefined) claimed.state = stateFor(store, job, group.name)
@@ -321,7 +322,7 @@ function claimedJobOf(store: Store, job: Job, groups?: number): Writable<Claimed
     timestamp: job.timestamp,
     attemptsMade: job.attemptsMade,
     attemptsBefore: job.extras?.attemptsBefore,
-    suspicion: job.suspicion || undefined,
+    suspicion: undefined,
     steps: stepsOf(store, job),
     passed: job.extras?.undo?.passed,
     interrupted: interruptedSteps(store, job),

@@ -3,6 +3,7 @@
 // is held: it is delayed, so that others pass it, until a worker that may run it asks for jobs.
 
 import { type CrashHold, maxCrashHolds } from '@klamm/protocol/job-holds'
+import { suspicions } from '@klamm/protocol/suspicion'
 import { openGroup } from '../state/groups.ts'
 import { type Instances, mayLose } from '../state/instances.ts'
 import {
@@ -20,6 +21,7 @@ import type { Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
 import { numberAt } from '../table/core/key-parts.ts'
 import { unfitFor } from './declining.ts'
+import { isOnSilentInstance } from './leases.ts'
 
 /** How often a store with held jobs looks at the cluster again, in ms. */
 export const heldCheckMs = 500
@@ -28,11 +30,38 @@ const maxRead = 200
 /** An instance that ends within this many ms of a failed attempt may have been killed by it. */
 const afterFailureMs = 30_000
 const maxClosed = 32
+/** A job whose instances fall silent more often in a row may be the cause, as of a crash. */
+const maxSilences = 2
 
 /** Call for each failed attempt, while the job is still claimed. */
 export function noteInstance({ workers, nowMs }: Store, job: Job): void {
-  const instance = workers.of(job.number)?.instance
+  const { id, instance } = workers.of(job.number) ?? {}
   extrasOf(job).failedOn = instance === undefined ? undefined : [instance, nowMs]
+  extrasOf(job).failedIn = id
+}
+
+/** Call when a worker reports the end of an attempt, before a failure is recorded. */
+export function noteSurvival({ extras }: Job): void {
+  if (extras?.silences !== undefined) extras.silences = undefined
+  if (extras?.failedIn !== undefined) extras.failedIn = undefined
+}
+
+/** Counts a run that was lost with a silent instance. Returns false if the job must pay for it. */
+export function excuseSilence(job: Job): boolean {
+  const { silences = 0 } = extrasOf(job)
+  if (silences >= maxSilences) return false
+  extrasOf(job).silences = silences + 1
+  return true
+}
+
+/**
+ * The suspicion with which a job starts. One whose worker has gone since it threw may have left a
+ * promise behind that crashed the process, so it must not run beside a job that runs alone.
+ */
+export function suspicionOf({ workers }: Store, { suspicion, extras }: Job): number {
+  if (suspicion !== suspicions.none || extras?.failedIn === undefined) return suspicion
+  const worker = workers.byId.get(extras.failedIn)
+  return worker?.hasCalled && !worker.isDisconnected ? suspicions.none : suspicions.suspect
 }
 
 /** Call when a worker leaves. Its instance has survived all that has failed there. */
@@ -46,7 +75,8 @@ export function inheritCrash(store: Store, previous: number, next: number): void
   const before = readJob(store, previous)
   const instances = before && before.state !== 'completed' ? store.instances() : undefined
   if (before === undefined || instances === undefined) return
-  const { instance } = store.workers.of(previous) ?? {}
+  const worker = store.workers.of(previous)
+  const instance = worker && !isOnSilentInstance(store, worker) ? worker.instance : undefined
   const hasCrashed =
     before.suspicion > 0 ||
     (instance !== undefined && !instances.serving.includes(instance)) ||
@@ -123,8 +153,8 @@ export function stalledAt(job: Job): number {
 export function chosenInstance({ workers }: Store, instances: Instances): number | undefined {
   // An instance that is demoted, runs a suspect, or may just have died, cannot be counted on.
   const atRisk = new Set<number | undefined>(instances.demoted)
-  for (const { instance, suspects, isDisconnected, claims } of workers.byId.values()) {
-    if (suspects > 0 || (isDisconnected && claims.size > 0)) atRisk.add(instance)
+  for (const worker of workers.byId.values()) {
+    if (worker.suspects > 0 || mayHaveDied(worker)) atRisk.add(worker.instance)
   }
   const reliable = { ...instances, serving: instances.serving.filter(id => !atRisk.has(id)) }
   let best: readonly [version: number, hasNoVote: number, brokerId: number] | undefined
@@ -151,10 +181,18 @@ function returnedInstance(instances: Instances, job: Job, worker: Worker): numbe
 /** A handler that has thrown may have left a promise behind, which then ended its process. */
 function hasEndedAfterFailure(store: Store, { serving, away }: Instances, job: Job): boolean {
   const [id, failedMs = 0] = job.extras?.failedOn ?? []
-  if (id === undefined || serving.includes(id)) return false
+  if (id === undefined || store.silent().includes(id)) return false
+  // A broker whose address has vanished with its process is fenced only when its session ends.
+  const worker = store.workers.byId.get(job.extras?.failedIn ?? '')
+  if (serving.includes(id) && !(worker && mayHaveDied(worker))) return false
   if (store.workers.closed.some(([each, atMs]) => each === id && atMs >= failedMs)) return false
   const endedMs = away.find(({ brokerId }) => brokerId === id)?.sinceMs ?? store.nowMs
   return endedMs - failedMs < afterFailureMs
+}
+
+/** A worker that has left properly has neither claims nor capacity. */
+function mayHaveDied({ isDisconnected, claims, capacity }: Worker): boolean {
+  return isDisconnected && claims.size + capacity > 0
 }
 
 export function isComplete({ serving, demoted, count }: Instances): boolean {

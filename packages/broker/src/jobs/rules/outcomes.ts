@@ -20,13 +20,14 @@ import { isStopping, isUndoing, pendingUndos } from '../state/undo-rows.ts'
 import type { Worker } from '../state/workers.ts'
 import { digits, numberAt } from '../table/core/key-parts.ts'
 import { undoStart } from './claiming.ts'
-import { noteInstance } from './crash-holds.ts'
+import { excuseSilence, noteInstance, noteSurvival } from './crash-holds.ts'
 import { declineJob, holdAtStep, noteUnknownName } from './declining.ts'
 import { applyEffects, effectsRefusal } from './effects.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
 import { offerToOthers } from './invalid-jobs.ts'
 import { hasTurn, loseRun, passTurn } from './key-runs.ts'
 import { noteFailure } from './last-error.ts'
+import { inheritLease, isOnSilentInstance, renewLease } from './leases.ts'
 import { attemptsOf, backOff, postpone } from './retries.ts'
 import { endIfReplaced } from './reused-ids.ts'
 import { repeatSteps } from './steps.ts'
@@ -80,6 +81,7 @@ export function applyOutcome(
     return job.state
   }
   endStepHold(store, job)
+  noteSurvival(job)
   if (outcome.is === 'failed') {
     store.tally[outcome.isFinal === true ? 'rejected' : 'released'] += 1
     recordFailure(store, job, outcome)
@@ -149,6 +151,7 @@ function release(
 /** The handler has asked to run later, which uses no attempt (invariant JOB-90). */
 function endDelayedRun(store: Store, job: Job, { repeats }: JobOutcome & { is: 'released' }): void {
   countRun(store, job, true)
+  noteSurvival(job)
   setSuspicion(store, job, suspicions.none)
   // Its next run starts from the top, so it counts towards rate limits.
   if (job.extras !== undefined) job.extras.hasSuspended = undefined
@@ -189,12 +192,13 @@ export function reconcile(
   }
 }
 
-/** Registers the claims of earlier leaders, each with a full lease. */
+/** Registers the claims of earlier leaders. */
 export function loadClaims(store: Store): void {
   const { rows, workers } = store
   for (const [key, value] of rows.under(kinds.active)) {
     const [id, label, version] = JSON.parse(value) as [string, string, number?]
-    const worker = workers.open(id, label, store.monotonicMs + store.rules.lockMs, version)
+    const worker = workers.open(id, label, 0, version)
+    inheritLease(store, worker)
     const job = readJob(store, numberAt(key))
     if (job === undefined) continue
     workers.claimed(worker, [job.number, job.start], job.suspicion)
@@ -209,7 +213,7 @@ export function dropWorker(store: Store, worker: Worker): boolean {
   if (store.kind.hasOwnWorkers && worker.claims.size > 0) {
     // Each of its jobs has a lock of its own, and the other workers look for those that have ended.
     worker.isDisconnected = true
-    worker.expiresMs = store.monotonicMs + store.rules.lockMs
+    renewLease(store, worker)
     return false
   }
   const isOnlyOne = worker.claims.size === 1
@@ -236,6 +240,11 @@ export function loseAttempt(
 ): void {
   if (!hasTurn(store, job) || isStopping(job)) {
     moveJob(store, job, 'waiting')
+    return
+  }
+  if (!worker.isDisconnected && isOnSilentInstance(store, worker) && excuseSilence(job)) {
+    store.tally.expired += 1
+    if (!endIfReplaced(store, job)) moveJob(store, job, 'waiting')
     return
   }
   loseRun(store, job)

@@ -17,6 +17,14 @@ import { claimJobs, hasClaimable, takeSkipped } from '../rules/claiming.ts'
 import { heldCheckMs, noteClosed } from '../rules/crash-holds.ts'
 import { demotedLast, leftToOthers, nextRequestMs } from '../rules/demoted-workers.ts'
 import { noteFailureHandler } from '../rules/failure-jobs.ts'
+import {
+  leaseEndMs,
+  reconnectMs,
+  renewLease,
+  silentLeaseMs,
+  storeUnheard,
+  watchInstance,
+} from '../rules/leases.ts'
 import { applyOutcome, dropWorker, reconcile } from '../rules/outcomes.ts'
 import { subscriberClosed } from '../rules/subscribers.ts'
 import { kinds } from '../state/keys.ts'
@@ -33,8 +41,6 @@ export interface ClaimRequest extends Omit<ClaimJobsBody, 'outcomes'> {
   readonly outcomes: readonly (JobOutcome | (JobRefusal & { readonly claim?: Claim | undefined }))[]
 }
 
-/** How long a worker has to come back on a new connection. */
-const reconnectMs = 5_000
 /** A response without jobs may rest on a confirmation of the leader that is this old. */
 const idleConfirmationMs = 2_000
 /** If the broker itself was blocked for this long, renewals may be waiting to be read. */
@@ -89,7 +95,7 @@ export class ClaimRequests implements LeaderPart {
       throw new KafkaError('GROUP_MAX_SIZE_REACHED', message)
     }
     const worker = leader.view(() => this.#renew(request, signal))
-    const { lockMs, hasState } = leader.store.rules
+    const { lockMs, hasState, isOrdered } = leader.store.rules
     if (worker === undefined) throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     const writeError = leader.writeError()
     if (writeError && (request.outcomes.length > 0 || request.leaves === true)) throw writeError
@@ -105,9 +111,10 @@ export class ClaimRequests implements LeaderPart {
     const hasNews = outcomes.length + jobs.length + worker.revoked.length > 0 || skipped
     if (!hasNews && !worker.stepped?.size && waitMs > 0 && !request.leaves) {
       // A worker with jobs renews its lease with its next request, so that must come in time.
+      const renewalMs = worker.claims.size > 0 ? lockMs / 2 : waitMs
       const waiting = this.#wait(
         worker,
-        worker.claims.size > 0 ? Math.min(waitMs, lockMs / 2) : waitMs,
+        Math.min(waitMs, worker.silentUntilMs === undefined ? renewalMs : silentLeaseMs / 2),
         { hasOutcomes: delayed !== undefined, owner: request.owner },
       )
       jobs = await waiting
@@ -123,7 +130,18 @@ export class ClaimRequests implements LeaderPart {
       this.#delay.ranOut(leader.clock.monotonicMs())
     const numbersSteps = true
     const needsState = (hasState && request.followers === undefined) || undefined
-    return { outcomes, jobs, revoked, skipped, stepped, stopping, lockMs, numbersSteps, needsState }
+    return {
+      outcomes,
+      jobs,
+      revoked,
+      skipped,
+      stepped,
+      stopping,
+      lockMs,
+      numbersSteps,
+      needsState,
+      isOrdered: isOrdered || undefined,
+    }
   }
 
   /** Responds to the requests with outcomes, so that no query shows a job's end before that. */
@@ -166,17 +184,21 @@ export class ClaimRequests implements LeaderPart {
     const hasStalled = monotonicMs - this.#expectedMs > stallMs
     let nextMs = Number.POSITIVE_INFINITY
     for (const worker of workers.byId.values()) {
-      if (worker.expiresMs <= monotonicMs) {
+      if (watchInstance(store, worker)) this.#answer(worker)
+      if (leaseEndMs(worker) <= monotonicMs) {
         const isIdle = worker.claims.size === 0
         if (isIdle && this.#waiting.has(worker)) this.#extend(worker)
-        else if (!isIdle && (hasStalled || !mayChange)) worker.expiresMs = monotonicMs + stallMs
-        else if (dropWorker(store, worker)) {
+        else if (!isIdle && (hasStalled || !mayChange)) {
+          worker.expiresMs = Math.max(worker.expiresMs, monotonicMs + stallMs)
+          worker.silentUntilMs &&= monotonicMs + stallMs
+        } else if (dropWorker(store, worker)) {
           this.#disconnect(worker)
           continue
         }
       }
-      nextMs = Math.min(nextMs, worker.expiresMs)
+      nextMs = Math.min(nextMs, leaseEndMs(worker))
     }
+    if (mayChange) this.#leader.callAt(storeUnheard(store))
     // A worker that was given time because of a stall must not get it again for that reason.
     this.#expectedMs = hasStalled ? Number.POSITIVE_INFINITY : nextMs
     return Number.isFinite(nextMs) ? nextMs : undefined
@@ -313,11 +335,13 @@ export class ClaimRequests implements LeaderPart {
   /** Returns undefined if a later request has arrived first. */
   #renew(request: ClaimRequest, signal: AbortSignal): Worker | undefined {
     const { worker: id, label = '', sequence, capacity } = request
-    const { workers, monotonicMs } = this.#leader.store
+    const { workers, monotonicMs, meta } = this.#leader.store
     const worker = workers.open(id, label, 0, request.version)
     if (sequence <= worker.sequence) return undefined
     if (!worker.hasCalled && workers.expirePredecessors(worker, monotonicMs))
       this.#leader.callAt(monotonicMs)
+    if (meta.unheard?.[worker.hash] !== undefined) this.#leader.callAt(monotonicMs)
+    watchInstance(this.#leader.store, worker)
     Object.assign(worker, { sequence, capacity, hasCalled: true, isDisconnected: false })
     worker.maxSuspicion = request.maxSuspicion ?? Number.POSITIVE_INFINITY
     worker.wantsSkipped = request.wantsSkipped === true
@@ -334,8 +358,9 @@ export class ClaimRequests implements LeaderPart {
       this.#leader.store.monotonicMs = nowMs
       worker.isDisconnected = true
       worker.expiresMs = Math.min(worker.expiresMs, nowMs + reconnectMs)
+      worker.unheardSinceMs = nowMs
       this.#answer(worker)
-      this.#leader.callAt(worker.expiresMs)
+      this.#leader.callAt(worker.claims.size > 0 ? nowMs : worker.expiresMs)
     }
     this.#connections.set(worker, [signal, onClose])
     if (signal.aborted) onClose()
@@ -344,9 +369,8 @@ export class ClaimRequests implements LeaderPart {
   }
 
   #extend(worker: Worker): void {
-    const { monotonicMs, rules } = this.#leader.store
-    worker.expiresMs = monotonicMs + rules.lockMs
-    this.#leader.callAt(worker.expiresMs)
+    renewLease(this.#leader.store, worker)
+    this.#leader.callAt(leaseEndMs(worker))
   }
 
   #disconnect(worker: Worker): void {

@@ -48,6 +48,7 @@ export interface LeaderOptions {
   readonly otherTopics: Store['otherTopics']
   readonly instances: Store['instances']
   readonly demoted: Store['demoted']
+  readonly silent: Store['silent']
   /** Whether the controller has confirmed this broker within the last `maxAgeMs`. */
   readonly confirm: (maxAgeMs: number) => Promise<boolean>
   /** Requests a call of `step`. */
@@ -124,7 +125,7 @@ export class StoreLeader {
       kind: options.kindOf(meta),
       otherTopics,
     }
-    const cluster = { instances, demoted }
+    const cluster = { instances, demoted, silent: options.silent }
     this.store = newStore({
       rows,
       meta,

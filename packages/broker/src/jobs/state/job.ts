@@ -150,6 +150,10 @@ export interface Extras {
   backoffMs?: number | undefined
   /** The broker in whose process it has last failed, and when. */
   failedOn?: readonly [brokerId: number, atMs: number] | undefined
+  /** The id of the worker in which it has last failed, until it has survived another attempt. */
+  failedIn?: string | undefined
+  /** How many of its runs in a row have ended because their instance fell silent. */
+  silences?: number | undefined
   /** When its scheduler found that an earlier one of its jobs may have killed an instance. */
   afterCrashAt?: number | undefined
   /** It is held while it is delayed until this time. Cleared by its release or its next claim. */

@@ -97,6 +97,10 @@ export interface Meta {
   /** The starts that count for the queue's rate limit. */
   readonly starts: Starts
 
+  // Owner: rules/leases.ts
+  /** By `Worker.hash`: the wall time at which the lease ends of a worker that is not connected. */
+  unheard?: Readonly<Record<number, number>> | undefined
+
   // Owner: rules/effects.ts
   /** Set once a job has enqueued another. From then on, a full outbox keeps jobs from starting. */
   hasEnqueued?: boolean | undefined

@@ -127,6 +127,8 @@ export interface StoreOptions {
   readonly instances: () => Instances | undefined
   /** The ids of the brokers that are demoted for being slow. */
   readonly demoted: () => readonly number[]
+  /** The ids of the brokers that are fenced, and have not closed their connections. */
+  readonly silent: () => readonly number[]
   /** Decodes base64 as UTF-8. */
   readonly textOf: (base64: string) => string
   /** The reverse of `textOf`. */

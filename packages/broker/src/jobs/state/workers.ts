@@ -1,9 +1,14 @@
 // The workers that a leader knows, with their claims. One lease covers all claims of a worker. It
-// is not stored: a new leader starts a full one.
+// is not stored while the worker is connected: a new leader starts a full one.
 
 import { murmur2, TransientMap } from '@klamm/base'
 import { type Claim, type ClaimJobsResult, failureWorkerPrefix } from '@klamm/protocol/jobs'
-import { brokerOfWorker, ownerOfWorker, suspicions } from '@klamm/protocol/suspicion'
+import {
+  brokerOfWorker,
+  hasBrokerThread,
+  ownerOfWorker,
+  suspicions,
+} from '@klamm/protocol/suspicion'
 import type { Ending } from './job.ts'
 
 /** The ids of the workers that are members of the queue's share group. */
@@ -17,6 +22,8 @@ export interface Worker {
   readonly label: string
   /** The broker that ends with the worker's process. */
   readonly instance: number | undefined
+  /** Whether that broker goes on while a handler blocks the worker's event loop. */
+  readonly hasBrokerThread: boolean
   /** The highest version of the jobs that it takes. */
   readonly version: number
   /** Whether it has an `onFailure` handler. */
@@ -41,6 +48,10 @@ export interface Worker {
   followers: number | undefined
   /** When its lease ends, on the monotonic clock. */
   expiresMs: number
+  /** While its instance is silent: when its short lease ends, on that clock. */
+  silentUntilMs: number | undefined
+  /** When this leader inherited it, or last lost its connection, on that clock. */
+  unheardSinceMs: number | undefined
   /** When it last got jobs, on the monotonic clock. */
   servedMs: number
   /** Why the lease is about to end, if the connection has closed. */
@@ -98,6 +109,7 @@ export class Workers {
         hash: murmur2(Uint8Array.from(id, each => each.charCodeAt(0))) >>> 0,
         label,
         instance: brokerOfWorker(id),
+        hasBrokerThread: hasBrokerThread(id),
         version,
         handlesFailures: id.startsWith(failureWorkerPrefix),
         build: undefined,
@@ -110,6 +122,8 @@ export class Workers {
         maxSuspicion: suspicions.alone,
         followers: undefined,
         expiresMs,
+        silentUntilMs: undefined,
+        unheardSinceMs: undefined,
         servedMs: Number.NEGATIVE_INFINITY,
         isDisconnected: false,
         hasCalled: false,

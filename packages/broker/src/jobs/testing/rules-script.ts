@@ -9,6 +9,7 @@ import { bullmqQueryShape, bullmqWaitShape, commandShape } from '../bullmq/core/
 import { addProduced, ownLog } from '../rules/arrivals.ts'
 import { claimJobs } from '../rules/claiming.ts'
 import { noteFailureHandler } from '../rules/failure-jobs.ts'
+import { renewLease } from '../rules/leases.ts'
 import { applyOutcome, reconcile } from '../rules/outcomes.ts'
 import { pendingWork } from '../rules/pending-work.ts'
 import { answer, type ImmediateQuery, listInSteps } from '../rules/queries.ts'
@@ -73,6 +74,7 @@ export class RulesScript {
     else if (command.name === 'instances') {
       const all = { count: 3, serving: [1, 2, 3], voters: [1, 2, 3], isr: [1, 2, 3], minIsr: 2 }
       const healthy: Instances = { ...all, holdMs: 600_000, demoted: [], away: [] }
+      cluster.silent = command.list('silent', []).map(Number)
       cluster.instances = { ...healthy, ...fieldsOf(command) }
     } else if (command.name === 'failover') {
       const lost = command.list('loses', []).map(each => each.split('#'))
@@ -162,8 +164,9 @@ export class RulesScript {
 }
 
 function renew(store: Store, id: string, version?: number): Worker {
-  const expiresMs = store.monotonicMs + store.rules.lockMs
-  return Object.assign(store.workers.open(id, id, 0, version), { expiresMs, hasCalled: true })
+  const worker = store.workers.open(id, id, 0, version)
+  renewLease(store, worker)
+  return Object.assign(worker, { hasCalled: true })
 }
 
 function endAttempt({ on, worker, claim }: KnownClaim, command: ScriptCommand): unknown {

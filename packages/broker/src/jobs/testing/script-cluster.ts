@@ -41,6 +41,7 @@ export class ScriptCluster {
   readonly stores = new Map<string, ScriptStore>()
   readonly topic: ScriptTopic = new ScriptTopic()
   instances: Instances | undefined
+  silent: readonly number[] = []
   /** While this is false, messages stay in their outboxes. */
   isConnected = true
   readonly #metadata = new TestCluster()

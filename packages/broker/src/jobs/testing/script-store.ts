@@ -8,6 +8,7 @@ import type { JobData } from '@klamm/protocol/jobs'
 import { otherTopics } from '../forwarding/core/other-topics.ts'
 import { raiseFirstJobs } from '../rules/effects.ts'
 import { klammQueue } from '../rules/klamm-queue.ts'
+import { leaseEndMs, storeUnheard, watchInstance } from '../rules/leases.ts'
 import { dropWorker, loadClaims } from '../rules/outcomes.ts'
 import { repairStep, startRepair } from '../rules/repair.ts'
 import { recordTime, rulesChanged, upkeep } from '../rules/upkeep.ts'
@@ -32,6 +33,7 @@ import { base64Of, textOf } from './script-text.ts'
 export interface StoreHost {
   readonly clock: Pick<Store, 'nowMs' | 'monotonicMs' | 'jumpedMs' | 'pendingJumpMs'>
   readonly instances: Instances | undefined
+  readonly silent: readonly number[]
   rulesOf(address: Target): StoreRules
 }
 
@@ -70,8 +72,10 @@ export class ScriptStore {
     const { store } = this
     const step = (): boolean => {
       for (const worker of store.workers.byId.values()) {
-        if (worker.expiresMs <= store.monotonicMs) dropWorker(store, worker)
+        watchInstance(store, worker)
+        if (leaseEndMs(worker) <= store.monotonicMs) dropWorker(store, worker)
       }
+      storeUnheard(store)
       return upkeep(store)
     }
     for (let round = 0; this.change(step) || store.wantsTurn; round++) {
@@ -126,6 +130,7 @@ export class ScriptStore {
       ticksOf: schedulerTicks,
       instances: () => host.instances,
       demoted: () => host.instances?.demoted ?? [],
+      silent: () => host.silent,
       textOf,
       base64Of,
       dataAt: offset => present(this.#data[offset], 'a row must refer to logged data'),

@@ -2,6 +2,7 @@
 
 import { isFsync } from '../autopilot/stored.ts'
 import type { BrokerImage } from '../image/cluster.ts'
+import { silenceRecords } from '../image/silent-brokers.ts'
 import { supportsLevel } from '../records/features.ts'
 import { type MetadataRecord, noLeader, type RegisterBrokerRecord } from '../records/records.ts'
 import {
@@ -75,6 +76,7 @@ export function unregisterBroker(state: ControllerState, brokerId: number): Outc
 export function fencingRecords(
   state: ControllerState,
   brokers: readonly BrokerImage[],
+  isSilent?: (brokerId: number) => boolean,
 ): MetadataRecord[] {
   const leaving = new Set(brokers.map(broker => broker.id))
   const records: MetadataRecord[] = partitionChangesFor(state, { leaving })
@@ -87,14 +89,24 @@ export function fencingRecords(
       inControlledShutdown: undefined,
     })
   }
-  return records
+  const silent = brokers
+    .filter(({ id }) => isSilent?.(id))
+    .map(({ id, epoch }) => [id, epoch] as const)
+  return [...records, ...silenceRecords(state.image, silent)]
 }
 
-export function expireSessions(state: ControllerState, nowMs: number): Outcome<readonly number[]> {
+export function expireSessions(
+  state: ControllerState,
+  nowMs: number,
+  isSilent?: (brokerId: number) => boolean,
+): Outcome<readonly number[]> {
   const { cluster } = state.image
   const ids = state.heartbeats.expired(cluster, nowMs)
   const brokers = ids.flatMap(id => cluster.broker(id) ?? [])
-  return { records: brokers.length === 0 ? [] : fencingRecords(state, brokers), reply: ids }
+  return {
+    records: brokers.length === 0 ? [] : fencingRecords(state, brokers, isSilent),
+    reply: ids,
+  }
 }
 
 export function brokerEnded(

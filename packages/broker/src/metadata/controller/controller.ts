@@ -296,8 +296,11 @@ export class Controller {
   }
 
   /** Fences brokers whose session has expired; replies with their ids. */
-  expireSessions(nowMs: number): Outcome<readonly number[]> {
-    return expireSessions(this.#state(), nowMs)
+  expireSessions(
+    nowMs: number,
+    isSilent?: (brokerId: number) => boolean,
+  ): Outcome<readonly number[]> {
+    return expireSessions(this.#state(), nowMs, isSilent)
   }
 
   /**

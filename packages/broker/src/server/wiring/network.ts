@@ -46,7 +46,10 @@ export function createPeerChannels(context: WiringContext): PeerChannels {
     clock: env.clock,
     log: env.log,
     clientId: `broker-${options.brokerId}`,
-    onLost: brokerId => void later.quorum.connectionLost(brokerId).catch(onFailure),
+    onLost: (brokerId, isTimeout) => {
+      if (!isTimeout) later.quorum.connectionClosed(brokerId)
+      later.quorum.connectionLost(brokerId).catch(onFailure)
+    },
   })
 }
 

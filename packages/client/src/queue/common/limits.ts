@@ -35,8 +35,11 @@ export const maxHeaderBytes = 64 * 1024
  */
 export const abortGraceMs = 1_000
 
-/** The same while a step with an undo is running, because the undo must come after its effect. */
-export const undoableGraceMs = 30_000
+/**
+ * How long an aborted handler that goes on keeps its slot and its key. Its attempt lasts as long
+ * after a timeout, and while a step with an undo is running, which must come after its effect.
+ */
+export const longGraceMs = 30_000
 
 /**
  * How long a handler that runs in a worker thread has to react to its abort signal before the

@@ -24,7 +24,14 @@ import { RunFailures } from './run-failures.ts'
 import type { Run } from './run-parts.ts'
 import { type SignalReader, withReader } from './signal-readers.ts'
 import { StepCall, type Work } from './step-call.ts'
-import { awaitWith, originStep, runningStep, stepError, warnOfInnerWait } from './step-function.ts'
+import {
+  awaitWith,
+  originStep,
+  runningStep,
+  stepError,
+  warnOfInnerWait,
+  whenAbandonedEnd,
+} from './step-function.ts'
 import type { JobMethods, StepHistory, StepHost, StepRequest } from './step-host.ts'
 import { StepTurns } from './step-turns.ts'
 import { unlistedClassIn } from './stored-errors.ts'
@@ -180,6 +187,8 @@ export class HandlerSteps implements Run {
     const verdict = this.failures.verdictOn(error, passed)
     // The stored steps may rest on the failures before them, so a failed replay repeats none.
     this.host.judge(this.#isBehind ? { ...verdict, repeats: [] } : verdict)
+    const abandoned = whenAbandonedEnd(this)
+    if (abandoned !== undefined) await abandoned
   }
 
   /** Whether no retry can help if the handler throws this. */

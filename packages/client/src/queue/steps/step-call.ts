@@ -12,7 +12,7 @@ import { hasEnded } from './core/step-replay.ts'
 import { resultOf } from './invocations.ts'
 import type { Run } from './run-parts.ts'
 import { readerOf } from './signal-readers.ts'
-import { callStep, type Running, stepError } from './step-function.ts'
+import { callStep, type Running, stepError, whenAbandonedEnd } from './step-function.ts'
 import type { StepRequest } from './step-host.ts'
 import { storeError } from './stored-errors.ts'
 
@@ -305,6 +305,11 @@ export class StepCall implements Call {
     const keepsAttempt = isDelay(fields)
     const isRetried = !isLasting && (keepsAttempt || this.#attempt < (attempts ?? 1))
     this.#failure = { thrown }
+    const abandoned = isRetried ? whenAbandonedEnd(this.#run) : undefined
+    if (abandoned !== undefined) {
+      await abandoned
+      if (machine.aborted !== undefined) return this.reject(thrown)
+    }
     try {
       const delayMs = await host.fail(this.name, {
         error: errorText(fields),

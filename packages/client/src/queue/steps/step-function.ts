@@ -33,8 +33,18 @@ export interface Running {
   unobserved?: Set<Promise<unknown>> | undefined
 }
 
+/** As in `limits.ts`, which a job thread does not load. */
+const longGraceMs = 30_000
+
 const running = new AsyncLocalStorage<Running>()
 let runningCount = 0
+/** By owner: resolves when its functions that have timed out have ended, or had their time. */
+const abandoned = new WeakMap<object, Promise<unknown>>()
+
+/** Await it before a retry, which would otherwise run beside a function that has timed out. */
+export function whenAbandonedEnd(owner: object): Promise<unknown> | undefined {
+  return abandoned.get(owner)
+}
 
 /** The step of `owner` whose function has led to the current code, while it runs. */
 export function runningStep(owner: object): Running | undefined {
@@ -80,6 +90,7 @@ export async function callStep(
   const step: Running = { name, isRetry, owner, runKey }
   const timeoutMs = options?.timeout
   let timer: ReturnType<Clock['setTimer']> | undefined
+  let onEnd: (() => void) | undefined
   runningCount += 1
   try {
     return await new Promise((resolve, reject) => {
@@ -88,6 +99,13 @@ export async function callStep(
           const message = `the step ${name} took longer than its timeout of ${timeoutMs} ms`
           const error = stepError(message, 'ERR_JOB_TIMEOUT')
           step.abandonedBy = owner
+          const { promise, resolve } = Promise.withResolvers<void>()
+          const limit = (clock.background ?? clock).setTimer(longGraceMs, resolve)
+          onEnd = resolve
+          abandoned.set(
+            owner,
+            Promise.all([abandoned.get(owner), promise.then(() => limit.cancel())]),
+          )
           runningCount += 1
           reject(error)
           controller.abort(error)
@@ -103,6 +121,7 @@ export async function callStep(
         .then(() => {
           if (step.abandonedBy !== undefined && --runningCount === 0) running.disable()
           step.abandonedBy = undefined
+          onEnd?.()
         })
     })
   } finally {

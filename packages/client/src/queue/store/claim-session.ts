@@ -34,6 +34,7 @@ export type Answer = ClaimJobsResult['outcomes'][number] | 'unknown'
 export interface Holder {
   /** Whether the handler has returned or thrown, without having been aborted. */
   readonly hasResult?: boolean
+  readonly hasFailed?: boolean
   onRevoked(reason: 'cancelled' | 'lost'): void
   onAnswer(answer: Answer): void
   /** What the job adds, of about this length, was refused for now and will be sent again. */
@@ -111,10 +112,18 @@ type TimerName = 'retry' | 'resend' | 'listen' | 'lock' | 'reserve'
  */
 const listClaimsMs = 1_000
 
+/**
+ * A worker whose broker is cut off gives up its claims once the leader has not responded for
+ * `silenceMs`. That is before the leader ends them, and after the next response of one in reach.
+ */
+const cutOff = { silenceMs: 6_000, checkMs: 1_000 }
+
 export class ClaimSession implements Disposable {
   readonly partition: number
   /** The number of jobs that the request in flight is about to bring. */
   reserved = 0
+  /** As of the last response. */
+  isOrdered = false
   readonly #leaders: Leaders
   readonly #clock: Clock
   readonly #owner: ClaimOwner
@@ -371,6 +380,7 @@ export class ClaimSession implements Disposable {
     this.#failingSinceMs = undefined
     this.#answeredAtMs = this.#clock.monotonicMs()
     this.#lockMs = result.lockMs
+    this.isOrdered = result.isOrdered === true
     if (result.needsState) this.#owner.onNeedsState()
     const isLatest = this.#current === undefined
     if (ask > 0 && (isLatest || reported.length > 0)) this.#isDry = result.jobs.length < ask
@@ -461,12 +471,15 @@ export class ClaimSession implements Disposable {
 
   /** After `lockMs` without a response, the leader may have given the jobs to another worker. */
   #watchLock(): void {
-    const leftMs = this.#answeredAtMs + this.#lockMs - this.#clock.monotonicMs()
-    if (leftMs <= 0) {
+    const { isBrokerCutOff } = this.#leaders.core.env
+    const silentMs = this.#clock.monotonicMs() - this.#answeredAtMs
+    const leftMs = this.#lockMs - silentMs
+    if (leftMs <= 0 || (silentMs >= cutOff.silenceMs && isBrokerCutOff?.() === true)) {
       for (const held of this.#held.values()) this.#revoke(held, 'lost')
       return
     }
-    this.#timers.lock ??= this.#clock.setTimer(leftMs, () => {
+    const checkMs = isBrokerCutOff ? Math.max(cutOff.checkMs, cutOff.silenceMs - silentMs) : leftMs
+    this.#timers.lock ??= this.#clock.setTimer(Math.min(leftMs, checkMs), () => {
       this.#timers.lock = undefined
       if (this.#held.size > 0) this.#watchLock()
     })

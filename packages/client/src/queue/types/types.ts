@@ -365,7 +365,10 @@ export type WorkerHandler<Data, Result, Output, State, ReadState> = (
 export interface WorkerOptions {
   /** How many jobs this worker runs at the same time. Default: 1. */
   readonly concurrency?: number | undefined
-  /** An attempt fails with ERR_JOB_TIMEOUT after this long. Default: no limit. */
+  /**
+   * After this long, the handler's signal aborts. The attempt fails with ERR_JOB_TIMEOUT when the
+   * handler has stopped, or 30 s later. Default: no limit.
+   */
   readonly timeout?: number | undefined
   /** Shown, with a random suffix, beside the worker's running jobs. Default: the `clientId`. */
   readonly name?: string | undefined

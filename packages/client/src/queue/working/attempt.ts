@@ -46,6 +46,7 @@ import type { RunEnd } from './job-run.ts'
 import type { WorkerParts } from './job-source.ts'
 import { JobValidations } from './job-validations.ts'
 import type { KeyRuns } from './key-runs.ts'
+import type { RevokedRuns } from './revoked-runs.ts'
 
 export interface AttemptContext<Data, Result> {
   readonly store: Store<Data, Result>
@@ -54,6 +55,7 @@ export interface AttemptContext<Data, Result> {
   readonly wakeJob: JobSteps['wakeJob']
   /** Undefined unless the worker's jobs have state. */
   readonly keyRuns: KeyRuns | undefined
+  readonly revokedRuns: RevokedRuns
   /** Called once for a job whose handler has ended, if the disk has no space for what it adds. */
   onDiskFull(held: HeldJob, length: number, error: Error): void
   /** Called once for each attempt, when nothing more happens to it. */
@@ -107,6 +109,11 @@ export class Attempt<Data, Result> implements Holder {
 
   get hasResult(): boolean {
     return this.#end?.type === 'returned' || this.#end?.type === 'threw'
+  }
+
+  get hasFailed(): boolean {
+    const type = this.#end?.type
+    return type === 'threw' || type === 'timeout' || type === 'failed'
   }
 
   get effects(): JobEffects {

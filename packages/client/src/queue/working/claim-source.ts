@@ -56,7 +56,7 @@ export class ClaimSource<Data, Result> implements JobSource {
     this.#owner = {
       id:
         (worker.onFailure ? failureWorkerPrefix : '') +
-        workerIdOn(id, env.localBrokerId?.(), env.brokerOwnerId?.()),
+        workerIdOn(id, env.localBrokerId?.(), env.brokerOwnerId?.(), Boolean(env.isBrokerCutOff)),
       label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
       version: store.context.version,
       build: () => worker.handled?.build,

@@ -3,7 +3,7 @@
 
 import type { Clock, Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
-import { abortGraceMs, undoableGraceMs } from '../common/limits.ts'
+import { abortGraceMs, longGraceMs } from '../common/limits.ts'
 import { type RunLink, runLink } from '../definitions/definitions.ts'
 import { asError } from '../errors/thrown.ts'
 import { HandlerSteps } from '../steps/handler-steps.ts'
@@ -108,7 +108,8 @@ export class JobRun<Data, Result> implements RunLink {
   readonly job: Job<Data>
   /**
    * The exits of this attempt's terminated threads. A thread in a blocking call, such as
-   * `execSync`, exits only when the call returns, and it keeps its slot until then.
+   * `execSync`, exits only when the call returns, and it keeps its slot until then. So does a
+   * handler that outlasts its attempt, for a limited time.
    */
   readonly leftovers: Promise<unknown>[] = []
   /** What an aborted handler gets to stop, if that is more than usual. */
@@ -124,6 +125,8 @@ export class JobRun<Data, Result> implements RunLink {
   #aborted: RunEnd<Result> | undefined
   /** The timeout, and after an abort the grace period. */
   #timer: Timer | undefined
+  /** Resolves the leftover of a handler that has outlasted its attempt. */
+  #onSettled: (() => void) | undefined
   #startedAtMs: number | undefined
   /** Undefined until a handler in this thread uses its `step` object. */
   #handlerSteps: HandlerSteps | undefined
@@ -138,6 +141,10 @@ export class JobRun<Data, Result> implements RunLink {
 
   get context(): JobContext {
     return this.#context
+  }
+
+  get hasEnded(): boolean {
+    return this.#state === 'ended'
   }
 
   get steps(): AttemptSteps {
@@ -172,9 +179,10 @@ export class JobRun<Data, Result> implements RunLink {
     try {
       void Promise.resolve(inOwnResource(() => runner(this))).then(
         result => {
-          const end = (): void => this.#end({ type: 'returned', result })
+          const end = (): void => this.#settled({ type: 'returned', result })
           if (this.#handlerSteps === undefined) return end()
-          const fail = (error: unknown): void => this.#end({ type: 'threw', error: asError(error) })
+          const fail = (error: unknown): void =>
+            this.#settled({ type: 'threw', error: asError(error) })
           void this.#handlerSteps.returned().then(end, fail)
         },
         (error: unknown) => this.#threw(error),
@@ -239,17 +247,21 @@ export class JobRun<Data, Result> implements RunLink {
    * before its work was done.
    */
   abort(type: AbortCause, error: Error): void {
-    if (this.#state === 'ended' || this.#aborted !== undefined) return
+    if (this.#state === 'ended') return
+    if (this.#aborted !== undefined) {
+      if (type === 'closing' && this.graceMs === undefined) this.#endIn(abortGraceMs)
+      return
+    }
     const end = { type, error }
     this.#aborted = end
     if (this.#state === 'new') {
       this.#end(end)
       return
     }
-    this.#timer?.cancel()
     const keepsClaim = type !== 'lockLost' && type !== 'closing'
-    if (keepsClaim && this.#settings.isUndoableRunning?.()) this.graceMs = undoableGraceMs
-    this.#timer = this.#settings.clock.setTimer(this.graceMs ?? abortGraceMs, () => this.#end(end))
+    if (keepsClaim && this.#settings.isUndoableRunning?.()) this.graceMs = longGraceMs
+    // Only the claim keeps other workers from the job, its key and its place in the queue's limits.
+    this.#endIn(type === 'timeout' ? longGraceMs : (this.graceMs ?? abortGraceMs))
     this.#handlerSteps?.abort(error)
     LazyContext.abort(this.#context, error)
   }
@@ -295,9 +307,35 @@ export class JobRun<Data, Result> implements RunLink {
   }
 
   #threw(thrown: unknown): void {
-    const end = (): void => this.#end({ type: 'threw', error: asError(thrown) })
+    const end = (): void => this.#settled({ type: 'threw', error: asError(thrown) })
     if (this.#handlerSteps === undefined) end()
     else void this.#handlerSteps.threw(thrown).then(end, end)
+  }
+
+  /** Ends the aborted attempt if its handler has not stopped by then. */
+  #endIn(graceMs: number): void {
+    const { clock } = this.#settings
+    this.#timer?.cancel()
+    this.#timer = clock.setTimer(graceMs, () => {
+      const { type } = this.#aborted ?? {}
+      if (
+        (type === 'cancelled' || type === 'lockLost' || type === 'failed') &&
+        graceMs < longGraceMs
+      ) {
+        const { promise, resolve } = Promise.withResolvers<void>()
+        const limit = (clock.background ?? clock).setTimer(longGraceMs - graceMs, resolve)
+        this.#onSettled = resolve
+        this.leftovers.push(promise.then(() => limit.cancel()))
+      }
+      this.skipGracePeriod()
+    })
+  }
+
+  /** The handler has returned or thrown, or its thread is being terminated. */
+  #settled(end: RunEnd<Result>): void {
+    this.#onSettled?.()
+    if (this.#aborted?.type !== 'timeout' || this.leftovers.length === 0) this.#end(end)
+    else void Promise.all(this.leftovers).then(() => this.#end(end))
   }
 
   #end(end: RunEnd<Result>): void {

@@ -70,7 +70,10 @@ export function singleRun<Data, Result>(
     trace?.end(end)
     onEnd(run)
   })
-  attempt.onRevoked = transient(reason => abortFor(run, job.id, reason))
+  attempt.onRevoked = transient(reason => {
+    if (!run.hasEnded) context.revokedRuns.add(run, attempt.held)
+    abortFor(run, job.id, reason)
+  })
   const start = (): void => {
     if (attempt.held.isStopping) {
       abortFor(run, job.id, 'cancelled')
@@ -133,6 +136,7 @@ export function batchRun<Data, Result>(
   let left = attempts.length
   for (const attempt of attempts) {
     attempt.onRevoked = transient(reason => {
+      if (!run.hasEnded) context.revokedRuns.add(run, attempt.held)
       if (--left === 0 || reason === 'lost') abortFor(run, attempt.held.job.id, reason)
     })
   }

@@ -24,6 +24,7 @@ import { ForbiddenJobs } from './forbidden-jobs.ts'
 import type { JobRun } from './job-run.ts'
 import type { WorkerParts } from './job-source.ts'
 import { KeyRuns } from './key-runs.ts'
+import { RevokedRuns } from './revoked-runs.ts'
 import { batchRun, singleRun } from './runs.ts'
 import { SpaceWaits } from './space-waits.ts'
 import { Suspects } from './suspects.ts'
@@ -43,7 +44,7 @@ export class Slots<Data, Result> {
   readonly #runs = new TransientSet<JobRun<Data, Result>>()
   /** Undefined unless a serde of the queue has an asynchronous step. */
   readonly #unprepared: WaitingReads<HeldJob> | undefined
-  /** The slots that only a terminated thread still occupies. */
+  /** The slots that only `JobRun.leftovers` still occupy. */
   #blocked = 0
   readonly #needSpace = new SpaceWaits()
   /** Claimed and ready to start, in order. */
@@ -80,7 +81,16 @@ export class Slots<Data, Result> {
     const start = (held: HeldJob): void => void this.#waiting.unshift(held)
     const usesState = store.format.state !== undefined
     const keyRuns = usesState ? new KeyRuns(this.#clock, { start, release }) : undefined
-    this.#context = { store, host, worker, wakeJob: wakerOf(store), onDiskFull, onSettled, keyRuns }
+    this.#context = {
+      store,
+      host,
+      worker,
+      wakeJob: wakerOf(store),
+      onDiskFull,
+      onSettled,
+      keyRuns,
+      revokedRuns: new RevokedRuns(),
+    }
     this.#onChange = onChange
     this.suspects = new Suspects(this.#clock, onChange)
     this.#unprepared =
@@ -127,6 +137,7 @@ export class Slots<Data, Result> {
     }
     if (this.isHeld) {
       for (const held of this.#spared.splice(0)) if (!held.revoked) release(held, false)
+      this.#waiting.push(...this.#context.revokedRuns.takeWaiting())
       this.#releaseWaiting()
       this.#releaseUnprepared()
       this.#context.keyRuns?.cutAll()
@@ -254,7 +265,7 @@ export class Slots<Data, Result> {
     const context = this.#context
     const attempts: Attempt<Data, Result>[] = []
     for (const held of jobs) {
-      if (held.revoked !== undefined) continue
+      if (held.revoked !== undefined || context.revokedRuns.defers(held)) continue
       if (!this.suspects.admit(held)) release(held)
       else {
         this.unsettled += 1
@@ -276,13 +287,21 @@ export class Slots<Data, Result> {
 
   readonly #onEnd = (run: JobRun<Data, Result>): void => {
     this.#runs.delete(run)
-    this.#onChange()
-    if (run.leftovers.length === 0) return
+    if (run.leftovers.length === 0) {
+      this.#onStopped(run)
+      return
+    }
     this.#blocked += 1
+    this.#onChange()
     void Promise.all(run.leftovers).then(() => {
       this.#blocked -= 1
-      this.#onChange()
+      this.#onStopped(run)
     })
+  }
+
+  #onStopped(run: JobRun<Data, Result>): void {
+    for (const held of this.#context.revokedRuns.ended(run)) this.#enqueue(held)
+    this.#onChange()
   }
 
   #releaseWaiting(): void {

@@ -8,6 +8,9 @@ import type { Quarantine } from '../../share/core/quarantine.ts'
 import { quarantineOf } from '../../share/handler-slots.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 
+/** A promise that a failed handler has left behind may crash the process for this long, in ms. */
+const afterFailureMs = 5_000
+
 export class Suspects {
   /** True while a job that must run alone holds back all others. */
   hasAlone = false
@@ -15,6 +18,8 @@ export class Suspects {
   readonly #quarantine: Quarantine
   readonly #onChange: () => void
   readonly #timers = new Map<HeldJob, Timer>()
+  /** Stands in the quarantine for the suspects that have failed lately. */
+  #afterFailure: Timer | undefined
 
   constructor(clock: Clock, onChange: () => void) {
     this.#clock = clock
@@ -45,10 +50,28 @@ export class Suspects {
     if (!this.#timers.delete(held)) return
     this.#quarantine.leave(suspicion)
     if (suspicion === suspicions.alone) this.hasAlone = false
+    if (held.holder?.hasFailed) this.#keepAloneOut()
     this.#onChange()
   }
 
   clearAll(): void {
     for (const held of [...this.#timers.keys()]) this.clear(held)
+    this.#letAloneIn()
+  }
+
+  #keepAloneOut(): void {
+    this.#letAloneIn()
+    if (!this.#quarantine.enter(suspicions.suspect)) return
+    this.#afterFailure = this.#clock.setTimer(afterFailureMs, () => {
+      this.#letAloneIn()
+      this.#onChange()
+    })
+  }
+
+  #letAloneIn(): void {
+    if (this.#afterFailure === undefined) return
+    this.#afterFailure.cancel()
+    this.#afterFailure = undefined
+    this.#quarantine.leave(suspicions.suspect)
   }
 }

@@ -10,6 +10,7 @@ import {
 import { brokerOfWorker, suspicions } from '@klamm/protocol/suspicion'
 import { queueHeldBy } from '../../rules/claiming.ts'
 import { chosenInstance, heldCheckMs, isComplete, stalledAt } from '../../rules/crash-holds.ts'
+import { isOnSilentInstance } from '../../rules/leases.ts'
 import { findJob } from '../../state/ids.ts'
 import { type Job, listedJob, saveJob } from '../../state/job.ts'
 import { kinds } from '../../state/keys.ts'
@@ -84,8 +85,9 @@ export function claimNext(store: Store, claimer: Claimer, now: number): Claimed<
 
 /** A job that has stalled may have killed an instance, and must not kill one that is needed. */
 function mayRun(store: Store, job: Job, { worker }: Claimer): boolean {
-  const { stalls, deferredFailure } = fieldsOf(job)
-  const instance = stalls && deferredFailure === undefined ? brokerOfWorker(worker) : undefined
+  const { stalls, silentStart, deferredFailure } = fieldsOf(job)
+  const isSuspect = stalls && silentStart !== job.start && deferredFailure === undefined
+  const instance = isSuspect ? brokerOfWorker(worker) : undefined
   const instances = instance === undefined ? undefined : store.instances()
   if (instances === undefined || store.nowMs - stalledAt(job) >= instances.holdMs) return true
   const chosen = chosenInstance(store, instances)
@@ -177,6 +179,9 @@ export function sweep(store: Store, given: BullmqCommands['sweep'][0]): BullmqCo
     if (sinceMs > earlierMs || tokenOf(store, job) !== undefined) continue
     fields.lock = undefined
     fields.stalls = (fields.stalls ?? 0) + 1
+    const worker = store.workers.of(number)
+    if (fields.stalls === 1 && worker && isOnSilentInstance(store, worker))
+      fields.silentStart = job.start
     const isRepeated = fields.schedulerId !== undefined && readScheduler(store, fields.schedulerId)
     if (fields.stalls > maxStalls && !isRepeated) {
       fields.deferredFailure = 'job stalled more than allowable limit'

@@ -31,6 +31,8 @@ export interface BullmqFields {
   started: number
   /** How often its lock has expired. */
   stalls?: number | undefined
+  /** The `start` of a first stall, if the worker's instance had fallen silent. */
+  silentStart?: number | undefined
   /** The token of an active job, and when and for how long it was last renewed. */
   lock?: readonly [token: string, sinceMs: number, ms: number] | undefined
   /** The time of the last claim, and the name of its worker. */

@@ -2,6 +2,7 @@
 // functions take a job that is in no list.
 
 import { type BullmqState, noToken } from '@klamm/protocol/bullmq'
+import { reconnectMs } from '../../rules/leases.ts'
 import { type Job, never, saveJob } from '../../state/job.ts'
 import { post } from '../../state/outbox.ts'
 import { lengthChanged, listJob } from '../../state/states.ts'
@@ -56,8 +57,18 @@ export function tokenOf(store: Store, job: Job): string | undefined {
   if (lock === undefined || lock[0] === noToken) return undefined
   // A clock that has jumped ahead must not end the locks of workers that are alive.
   const steadyMs = store.monotonicMs - Math.max(store.jumpedMs, pendingOf(store).sinceMs)
-  const sinceMs = Math.max(lock[1], store.nowMs - steadyMs)
+  const sinceMs = Math.max(lock[1], awaitedSince(store, job, lock[1]) ?? store.nowMs - steadyMs)
   return store.nowMs < sinceMs + lock[2] ? lock[0] : undefined
+}
+
+/** Since when the leaders have waited in vain for the worker of a job, if they have. */
+function awaitedSince(store: Store, job: Job, renewedMs: number): number | undefined {
+  const endMs = store.meta.unheard?.[store.workers.of(job.number)?.hash ?? -1]
+  if (endMs === undefined || store.monotonicMs - pendingOf(store).sinceMs < reconnectMs)
+    return undefined
+  const sinceMs = endMs - store.rules.lockMs
+  // A worker that takes its jobs by hand reports no presence, but it renews its locks.
+  return renewedMs <= sinceMs ? sinceMs : undefined
 }
 
 /** Runs `change` on a listed job, which may change its length, and saves the job. */
