@@ -429,3 +429,24 @@ test(
     expect(seen).toEqual(['charge', 'refund'])
   }),
 )
+
+test.for(['in', 'before'])('a job that is cancelled %s a step keeps its slot only as it runs', at =>
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    const seen: string[] = []
+    const work = () => clock.sleep(3_000).then(() => seen.push('worked'))
+    queue.worker(async ({ name }, { step }) => {
+      seen.push(name)
+      if (name === 'next') return
+      await (at === 'in' ? step.run('work', work) : work())
+      await step.run('more', () => seen.push('more'))
+    })
+    const job = await queue.add('slow', 1)
+    await queue.add('next', 1)
+    while (seen.length === 0) await clock.sleep(100)
+    await clock.sleep(200)
+    await queue.cancel(job.id)
+    await clock.sleep(4_000)
+    expect(seen).toEqual(['slow', 'worked', 'next'])
+  })(),
+)

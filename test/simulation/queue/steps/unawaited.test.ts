@@ -12,13 +12,6 @@ const mistakes: Record<string, Mistake> = {
     void step.run('mail', work)
     await step.sleep('nap', 3_000)
   },
-  'in an async callback': (step, work) => {
-    void (async () => {
-      await step.run('first', () => 1)
-      await step.run('mail', work)
-    })()
-  },
-  'with a then': (step, work) => void step.run('mail', work).then(() => {}),
   'inside another step': (step, work) => step.run('outer', () => void step.run('mail', work)),
 }
 
@@ -64,3 +57,40 @@ test('a job completes without the loser of a race, a step with a catch and a wai
     await add()
     expect((await job())?.state).toBe('completed')
   }))
+
+const handled: Record<string, Mistake> = {
+  'an async function': (step, work) => {
+    const notify = async () => void (await step.run('mail', work))
+    void notify().catch(() => {})
+  },
+  'a then': (step, work) => {
+    const mailed = step.run('mail', work).then(() => {})
+    void mailed.catch(() => {})
+  },
+}
+
+test.for(Object.entries(handled))('a step with a catch after %s fails no job', ([, code]) =>
+  withBuilds({}, async ({ deploy, add, job, clock, act, seen }) => {
+    const work = () => clock.sleep(500).then(() => Promise.reject(new Error('no mail')))
+    await deploy(async step => {
+      await act(step, 'charge')
+      code(step, work)
+    })
+    await add()
+    expect([(await job())?.state, seen]).toEqual(['completed', ['charge']])
+  }),
+)
+
+test.for([8_000, 3_600_000])('a job completes without a step of %i ms that a timer beats', ms =>
+  withBuilds({}, async ({ deploy, add, job, clock, act, seen }) => {
+    await deploy(async step => {
+      const book = async (): Promise<void> => {
+        await step.run('reserve', () => clock.sleep(ms))
+        await act(step, 'charge')
+      }
+      await Promise.race([book(), clock.sleep(5_000)])
+    })
+    await add()
+    expect([(await job())?.state, seen]).toEqual(['completed', []])
+  }),
+)

@@ -361,9 +361,9 @@ export class HandlerSteps implements Run {
     const call = new StepCall(this, request, work, runningStep(this))
     if (!call.isInner) this.places.atStep()
     if (call.kind === 'invoke' || !call.isInner) {
-      this.unawaited.called(call)
-      onObserved(call.answer.promise, handlesError => {
-        this.unawaited.observed(call, handlesError)
+      this.unawaited.unobserved.add(call)
+      onObserved(call.answer.promise, () => {
+        this.unawaited.unobserved.delete(call)
         if (call.isInner || call.isSettled || runningStep(this) === undefined) return
         machine.awaitedInside()
         this.turns.next()

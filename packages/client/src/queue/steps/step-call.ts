@@ -183,9 +183,7 @@ export class StepCall implements Call {
 
   #settled(): void {
     this.#isSettled = true
-    if (this.isInner) return
-    this.#run.places.atStep()
-    this.#run.unawaited.ended()
+    if (!this.isInner) this.#run.places.atStep()
   }
 
   #resolve(value: unknown): void {

@@ -36,6 +36,7 @@ export class StepTurns {
   #pause: Timer | undefined
   #onDrained: (() => void) | undefined
   #onComplete: (() => void) | undefined
+  #onStuck: (() => void) | undefined
 
   constructor(run: Run, startedAtMs: number) {
     this.#run = run
@@ -91,6 +92,7 @@ export class StepTurns {
     if (machine.phase === 'draining') {
       for (const [step, call] of machine.replay.takeAll()) if (call.isInner) void call.deliver(step)
     }
+    if (this.#onStuck !== undefined && machine.isStuck) this.#onStuck()
     // A turn that is set while an end is delivered might come before the handler has reacted.
     if (machine.phase !== 'running' || this.#isDelivering) return
     this.#turn ??= clock.setTimer(0, this.#onTurn)
@@ -102,6 +104,12 @@ export class StepTurns {
     return new Promise(resolve => {
       this.#onComplete = resolve
     })
+  }
+
+  /** For an aborted run that is being closed. Its handler never settles if it awaits a step. */
+  whenStuck(listener: () => void): void {
+    this.#onStuck = listener
+    this.next()
   }
 
   /** Answers only the steps inside running ones, until those have ended or time is up. */

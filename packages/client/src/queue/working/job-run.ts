@@ -301,6 +301,7 @@ export class JobRun<Data, Result> implements RunLink {
     const host = this.steps
     if (host.methods === undefined) Object.assign(this.job, steps.tracking(this.job as JobMethods))
     else host.methods = steps.tracking(host.methods)
+    if (this.#onSettled !== undefined) steps.turns.whenStuck(this.#onSettled)
     if (this.#state === 'ended') steps.close()
     else if (this.#aborted !== undefined) steps.abort(this.#context.signal.reason)
     return steps
@@ -325,6 +326,7 @@ export class JobRun<Data, Result> implements RunLink {
         const { promise, resolve } = Promise.withResolvers<void>()
         const limit = (clock.background ?? clock).setTimer(longGraceMs - graceMs, resolve)
         this.#onSettled = resolve
+        this.#handlerSteps?.turns.whenStuck(resolve)
         this.leftovers.push(promise.then(() => limit.cancel()))
       }
       this.skipGracePeriod()

@@ -140,6 +140,11 @@ export class RunMachine<C extends Call> {
     return this.#busy > 0
   }
 
+  /** For a closed run: no work is left, and the handler has asked for an answer in vain. */
+  get isStuck(): boolean {
+    return !this.isBusy && (this.#open.size > 0 || this.#isAnswerDue)
+  }
+
   get isStopping(): boolean {
     return this.#parked !== undefined
   }
