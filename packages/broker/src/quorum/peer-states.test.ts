@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { diagnose, type PeerState } from './peer-states.ts'
+import { PilotedCluster } from '../metadata/testing/piloted-cluster.ts'
+import { diagnose, isDispensable, type PeerState } from './peer-states.ts'
 
 const peer = (brokerId: number, kind: PeerState['kind'], isVoter = true): PeerState => {
   return { brokerId, address: undefined, kind, isVoter }
@@ -15,4 +16,21 @@ test.each([
     ...{ controller: undefined, isMajorityRunning: false, hasReplacements: false },
   }
   expect(diagnose(states, true)).toMatch(advice)
+})
+
+test('a broker that waits only for its vote is not dispensable, but one that copies is', () => {
+  const cluster = new PilotedCluster()
+  cluster.up([1, 2])
+  cluster.run(2_000)
+  for (const name of ['orders', 'events']) cluster.create(name)
+  cluster.run(2_000)
+  cluster.isReplicating = false
+  cluster.up([3])
+  for (let i = 0; i < 40 && !cluster.roles?.needed.includes(2); i++) cluster.run(250)
+  expect(cluster.roles?.needed).toEqual([2, 3])
+  expect(isDispensable(cluster.image, 2, [1])).toBe(false)
+  cluster.run(2_000)
+  cluster.proposeIsr('orders', [1, 2, 3])
+  expect(cluster.partition('orders').isr).toContain(3)
+  expect(isDispensable(cluster.image, 3, [1])).toBe(true)
 })

@@ -4,6 +4,7 @@
 import { type Address, addressText } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import type { PartitionImage } from '../metadata/image/partition.ts'
+import { storedAutopilot } from '../metadata/index.ts'
 
 export type PeerAddress = Address & { readonly kind: 'tcp' }
 
@@ -115,6 +116,22 @@ export function lacksRecords({ topics, features }: MetadataImage, brokerId: numb
   const holds = ({ replicas, addingReplicas, isr }: PartitionImage): boolean =>
     isr.includes(brokerId) || (replicas.includes(brokerId) && !addingReplicas.includes(brokerId))
   return topics.size > 0 && ![...topics.values()].some(({ partitions }) => partitions.some(holds))
+}
+
+/** Whether a broker has no vote, and has no records or is still copying from the only voter. */
+export function isDispensable(
+  image: MetadataImage,
+  brokerId: number,
+  voterIds: readonly number[],
+): boolean {
+  if (voterIds.includes(brokerId)) return false
+  if (lacksRecords(image, brokerId)) return true
+  if (voterIds.length !== 1 || !storedAutopilot(image).roles?.needed.includes(brokerId))
+    return false
+  // A broker with a complete copy is needed too while it waits for its vote.
+  return [...image.topics.values()].some(({ partitions }) =>
+    partitions.some(({ isr }) => !isr.includes(brokerId)),
+  )
 }
 
 /** Why the broker has no controller, and what to do. */

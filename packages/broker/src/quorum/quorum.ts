@@ -36,6 +36,7 @@ import type { LastContact } from './last-contact.ts'
 import { MetadataLoader } from './metadata-loader.ts'
 import { PeerContacts } from './peer-contacts.ts'
 import {
+  isDispensable,
   lacksRecords,
   type PeerAddress,
   type PeerStates,
@@ -227,15 +228,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
     return lacksRecords(this.storedImage, this.status.id.nodeId)
   }
 
-  /**
-   * Whether the cluster could not continue from this broker: it has no vote, and no records, or
-   * is still receiving its first copy from the only voter.
-   */
+  /** Whether the cluster could not continue from this broker. */
   get isDispensable(): boolean {
-    const { nodeId } = this.status.id
-    const { voterIds } = this
-    const isCopying = storedAutopilot(this.storedImage).roles?.needed.includes(nodeId) === true
-    return !voterIds.includes(nodeId) && (this.lacksRecords || (isCopying && voterIds.length === 1))
+    return isDispensable(this.storedImage, this.status.id.nodeId, this.voterIds)
   }
 
   /** Connects to every other broker that this one knows of. Rejects only if `signal` aborts. */
