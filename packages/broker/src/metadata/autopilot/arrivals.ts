@@ -16,6 +16,9 @@ export interface ArrivalInput {
   readonly nowMs: number
 }
 
+/** How long after their copies were complete new brokers count as settled. */
+const settleMs = 2 * 3_600_000
+
 /** Times the deploy window on one controller's monotonic clock, so it can end late, never early. */
 export class DeployWindow {
   /** Since when the newest brokers have had their replicas. Undefined until they have. */
@@ -29,6 +32,12 @@ export class DeployWindow {
       : this.#copiedSinceMs + deployWindowMs
   }
 
+  /** When `arrivals` must be called again for new brokers to settle. */
+  settlesMs({ recent, settled = [] }: Arrivals): number | undefined {
+    if (this.#copiedSinceMs === undefined || settled.length === recent.length) return undefined
+    return this.#copiedSinceMs + settleMs
+  }
+
   arrivals({ before, members, config, hasTopics, nowMs }: ArrivalInput): Arrivals {
     // After a graceful stop, a broker that has given up its place may return as part of a rollback,
     // and is then new again. A crash changes nothing, or it could displace the new brokers'
@@ -37,7 +46,7 @@ export class DeployWindow {
       const member = members.get(id)
       return before?.data.includes(id) || (member?.intent === 'stay' && !isGone(member))
     }
-    const { established = [...members.keys()], recent = [] } = before?.arrivals ?? {}
+    const { established = [...members.keys()], recent = [], settled = [] } = before?.arrivals ?? {}
     const known = { established: established.filter(remains), recent: recent.filter(remains) }
     const arrived = [...members.values()]
       .filter(each => stays(each) && ![...established, ...recent].includes(each.id))
@@ -46,7 +55,11 @@ export class DeployWindow {
     const isFounding = !hasTopics && members.size <= config.expectedBrokers && recent.length === 0
     const hasEnded = (this.endMs(config) ?? Number.POSITIVE_INFINITY) <= nowMs
     const newer = [...known.recent, ...arrived]
-    if (!isFounding && !hasEnded && config.deployWindowMs > 0) return { ...known, recent: newer }
+    if (!isFounding && !hasEnded && config.deployWindowMs > 0) {
+      const isLongAgo = (this.#copiedSinceMs ?? nowMs) + settleMs <= nowMs
+      const ids = known.recent.filter(id => isLongAgo || settled.includes(id))
+      return { ...known, recent: newer, ...(ids.length > 0 && { settled: ids }) }
+    }
     this.#copiedSinceMs = undefined
     return { established: [...known.established, ...newer], recent: [] }
   }

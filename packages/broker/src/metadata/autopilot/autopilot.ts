@@ -106,7 +106,8 @@ export class Autopilot {
     if (work.copying.size === 0) this.#deployWindow.copied(arrivals, nowMs)
     const round = { ...input, state, config, members, data, voterIds, wanted, arrivals, work }
     const plan = this.#planOf(round, lastId)
-    const times = [plan.wakeMs, wakeMs, this.#deployWindow.endMs(config)].flatMap(ms => ms ?? [])
+    const ends = [this.#deployWindow.endMs(config), this.#deployWindow.settlesMs(arrivals)]
+    const times = [plan.wakeMs, wakeMs, ...ends].flatMap(ms => ms ?? [])
     return { ...plan, wakeMs: times.length === 0 ? undefined : Math.min(...times) }
   }
 

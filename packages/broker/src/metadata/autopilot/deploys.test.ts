@@ -100,6 +100,26 @@ test('by default the new brokers keep their copies, however long the old ones st
     expect(cluster.partition(name).isr.toSorted()).toEqual([1, 2, 3, 4, 5, 6])
 })
 
+test('two hours after its copy, a broker that restarts does not wait for another to catch up', () => {
+  const cluster = clusterOf(3, { [windowConfig]: undefined })
+  cluster.up([4, 5, 6])
+  cluster.run(20_000)
+  const { wakeMs = 0 } = cluster.plan()
+  expect((wakeMs - cluster.nowMs) / 3_600_000).toBeCloseTo(2, 1)
+  cluster.nowMs = wakeMs
+  cluster.run(1_000)
+  cluster.failOver()
+  cluster.isReplicating = false
+  cluster.down([5, 6])
+  cluster.up([5, 6], { hasCrashed: true })
+  cluster.run(5_000)
+  expect(cluster.roles?.copying).toEqual([5, 6])
+  expect(reasonsOf(cluster, [5, 6])).toEqual([undefined, undefined])
+  cluster.up([7])
+  cluster.run(5_000)
+  expect(reasonsOf(cluster, [7])).toEqual([copying])
+})
+
 test('a broker is not ready before its metadata shows that it serves', () => {
   const readiness = new AutopilotReadiness(4, { brokerEpoch: 0 })
   readiness.publish({ after: clusterOf(3).image })

@@ -80,6 +80,7 @@ export class AutopilotReadiness {
     if (needed.length > 0)
       return `the autopilot is restoring redundancy on broker ${needed.join(', ')}`
     if (copying.length === 0 || !arrivals?.recent.includes(this.#brokerId)) return undefined
+    if (arrivals.settled?.includes(this.#brokerId)) return undefined
     const obstacles = blocked.map(({ action, reason }) => `; ${action}: ${reason}`).join('')
     return (
       awaitedPartition(image) ??

@@ -55,6 +55,11 @@ export interface Arrivals {
   readonly established: readonly number[]
   /** The new brokers, in the order of their arrival. */
   readonly recent: readonly number[]
+  /**
+   * Those of `recent` whose copies were complete long ago. They keep them, but do not wait for
+   * any copy to become ready after a restart. Absent if there are none.
+   */
+  readonly settled?: readonly number[]
 }
 
 export interface Decision {
