@@ -114,9 +114,10 @@ const listClaimsMs = 1_000
 
 /**
  * A worker whose broker is cut off gives up its claims once the leader has not responded for
- * `silenceMs`. That is before the leader ends them, and after the next response of one in reach.
+ * `silenceMs`. That is before the leader ends them, and after the next response of one in reach,
+ * which holds a request that renews claims for at most `pollMs`.
  */
-const cutOff = { silenceMs: 6_000, checkMs: 1_000 }
+const cutOff = { silenceMs: 6_000, checkMs: 1_000, pollMs: 4_000 }
 
 export class ClaimSession implements Disposable {
   readonly partition: number
@@ -200,6 +201,11 @@ export class ClaimSession implements Disposable {
   /** How many of the reported outcomes go into the next request. */
   get #fittingOutcomes(): number {
     return countThatFits(this.#reported, ({ length }) => length)
+  }
+
+  get #renewalMs(): number {
+    const ms = Math.ceil(this.#lockMs * renewalFraction)
+    return this.#leaders.core.env.isBrokerCutOff ? Math.min(ms, cutOff.pollMs) : ms
   }
 
   get #canSend(): boolean {
@@ -302,7 +308,7 @@ export class ClaimSession implements Disposable {
       followers: this.#owner.followers(),
     }
     const idleMs = body.maxSuspicion === undefined ? longPollMs : shortPollMs
-    const pollMs = renews ? Math.min(idleMs, Math.ceil(this.#lockMs * renewalFraction)) : idleMs
+    const pollMs = renews ? Math.min(idleMs, this.#renewalMs) : idleMs
     const confirmMs = confirmsLate ? confirmationWaitMs : delayMs || outcomeWaitMs
     const maxWaitMs = reported.length > 0 ? Math.min(pollMs, confirmMs) : pollMs
     const request = { ask, isWaiting, renews, confirmsLate, reported }
