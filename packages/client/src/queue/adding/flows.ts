@@ -14,6 +14,7 @@ import { inMs } from '../common/durations.ts'
 import { deliveryMs } from '../common/limits.ts'
 import { type JobLink, linkOf } from '../definitions/definitions.ts'
 import { hasCode } from '../errors/errors.ts'
+import { DelayedError } from '../errors/retry-after.ts'
 import { checkNames, waitOptionsOf } from '../options/options.ts'
 import type { Payloads } from '../payloads/records.ts'
 import { bytesOf, referenceTo, tryDecode } from '../store/job-format.ts'
@@ -23,6 +24,9 @@ import type { AddedJob, AddOptions } from '../types/types.ts'
 import { sortedFlow } from './flow-graph.ts'
 import { abortedAdd, type StoreReceipt, withHeaders } from './job-adder.ts'
 import type { AnyStore, StoreHost } from './store-host.ts'
+
+/** How long a job waits before it asks again for dependencies that an older leader cannot find. */
+const upgradeWaitMs = 10_000
 
 export async function addFlow(
   host: StoreHost,
@@ -115,17 +119,22 @@ export async function dependenciesOf(
   }
   const entries: [string, JobDependency][] = []
   let cursor: string | undefined
+  let isOlderLeader: boolean
   do {
+    isOlderLeader = false
     const query = { op: 'dependencies', id, limit: jobLimits.items, cursor } as const
     const page = await leaders.query(partition, { ...query, number }).catch((error: unknown) => {
       // During an upgrade, the leader may not know the field.
       if (!hasCode(error, 'INVALID_REQUEST')) throw error
+      isOlderLeader = true
       return leaders.query(partition, query)
     })
+    // An older leader does not say whether the job runs after failures.
+    const readsErrors = page.runsAfterFailure || isOlderLeader
     for (const stored of page.items) {
       const [ref, dependency] = await decoded(stored)
       // Only a job that runs after failures looks at `error`. Others would go on with undefined.
-      if (dependency.state === 'completed' && dependency.error && !page.runsAfterFailure) {
+      if (dependency.state === 'completed' && dependency.error && !readsErrors) {
         const message = `the result of the dependency '${ref}' is missing: ${dependency.error}`
         throw new KafkaError('ERR_JOB_NOT_FOUND', message)
       }
@@ -134,6 +143,8 @@ export async function dependenciesOf(
     cursor = page.cursor
   } while (cursor !== undefined)
   if (entries.length > 0) return Object.fromEntries(entries)
+  // An older leader does not find a dependent that has a `jobId`.
+  if (isOlderLeader) throw new DelayedError(upgradeWaitMs)
   throw new KafkaError('ERR_JOB_NOT_FOUND', `the dependencies of job ${id} were not found`)
 }
 
