@@ -93,7 +93,7 @@ test('only names that a release has published are @internal, and they stay decla
   expect([...new Set([...internal].map(([, name]) => name))].sort()).toEqual([
     ...['ClientOwner', 'Defaults', 'JobsIn', 'OwnedClient', 'acquisitionOf', 'areAny'],
     ...['committerFor', 'constructor', 'continueAfterUndo', 'core', 'defaults'],
-    ...['holdFailedReplays', 'own', 'ownerOf', 'replay'],
+    ...['history', 'holdFailedReplays', 'own', 'ownerOf', 'replay'],
   ])
   const declared = textsOf('*.d.ts')
   expect(declared).toMatch(/^ +core\(\): ClientCore;$/m)
