@@ -15,7 +15,7 @@ import { report } from '../platform.ts'
 import { type Build, type Builder, buildNestGateway, buildPlain } from './builds.ts'
 import { Instance } from './instance.ts'
 import { Load } from './load.ts'
-import { furtherVariable, guide, variablesIn } from './manual.ts'
+import { guide, variablesIn } from './manual.ts'
 
 /** Each machine has a port for peers, HTTP and metrics. The last one has no disk. */
 const machines = { blue: [0, 1, 2], green: [3, 4, 5], api: 6, count: 7 } as const
@@ -26,16 +26,15 @@ export async function deployRecipe(builder: Builder, directory: string): Promise
   const build = await builder(join(directory, 'project'))
   const startMs = performance.now()
   await using service = new Service(build, directory, await freePorts(3 * machines.count))
-  const hold = furtherVariable('HOLD_MS')
 
   await service.startAlone()
-  const first = await service.startFirst(hold)
+  const first = await service.startFirst()
   await service.startTraffic()
   const blue: Instance[] = []
   for (const [machine, old] of first.entries()) {
     await service.stop([old])
-    if (machine === 0) await service.startBroken(machine, hold)
-    blue.push(await service.start(machine, hold))
+    if (machine === 0) await service.startBroken(machine)
+    blue.push(await service.start(machine))
   }
   const green = await Promise.all(machines.green.map(machine => service.start(machine)))
   await service.stop(blue)
@@ -138,8 +137,8 @@ class Service implements AsyncDisposable {
   }
 
   /** The first deploy, as on a platform without a shell. */
-  startFirst(variables: NodeJS.Dict<string> = {}): Promise<Instance[]> {
-    const first = { ...variables, KLAMM_BROKER_BOOTSTRAP: inAnHour() }
+  startFirst(): Promise<Instance[]> {
+    const first = { KLAMM_BROKER_BOOTSTRAP: inAnHour() }
     return Promise.all(machines.blue.map(machine => this.start(machine, first)))
   }
 
@@ -153,8 +152,8 @@ class Service implements AsyncDisposable {
   }
 
   /** No probe may let the deploy go on, also once the broker is ready. Resolves at the exit. */
-  async startBroken(machine: number, variables: NodeJS.Dict<string> = {}): Promise<void> {
-    const instance = this.#launch(machine, this.#build.args, { ...variables, BROKEN: 'true' })
+  async startBroken(machine: number): Promise<void> {
+    const instance = this.#launch(machine, this.#build.args, { BROKEN: 'true' })
     await instance.until('has a ready broker', async () => {
       const isUp = instance.has('copied') && (await this.#probe(instance, 'livez')) === 200
       for (const probe of ['readyz', 'startupz'])

@@ -33,9 +33,3 @@ export function blockIn(page: string, heading: string, start: string): string {
 export function variablesIn(page: string, heading: string): NodeJS.Dict<string> {
   return parseEnv(/```sh\n(.*?)```/s.exec(sectionOf(page, heading))?.[1] ?? '')
 }
-
-/** A row of the guide's table of further variables. */
-export function furtherVariable(suffix: string): NodeJS.Dict<string> {
-  const found = new RegExp(`\`(\\w+${suffix}=.*?)\``).exec(sectionOf(guide, 'Variables'))
-  return parseEnv(present(found?.[1], `a variable that ends with ${suffix} in ${guide}`))
-}
