@@ -106,7 +106,6 @@ async function run(directory: string, checkout: string): Promise<void> {
   await restart(second, undefined)
   // The last broker builds its job tables from logs that both releases have reclaimed.
   await restart(third, undefined, 'broker-3/jobs-1')
-  for (const next of [checkout, undefined]) for (const host of hosts) await restart(host, next)
   await klamm('cluster', 'upgrade')
   await progress(load, jobs)
   await eventually(async () => pushes.acknowledgers.size === 3 || undefined, 'pushes to all')
@@ -114,6 +113,7 @@ async function run(directory: string, checkout: string): Promise<void> {
   await eventually(async () => transactions.committedCount >= 50 || undefined, 'transactions')
   await migrationStory(site, openKafkaJs(bootstrapServers))
   for (const scenario of Object.values(queueScenarios)) await scenario(site)
+  for (const host of hosts) await restart(host, checkout)
   await Promise.all([load.stop(), transactions.stop()])
   assert.deepEqual(await jobs.finish(), [])
   await steps.finish()
