@@ -2,7 +2,7 @@
 
 import { PassingOver } from '../../../packages/broker/src/jobs/rules/passing-over.ts'
 import { DryRuns } from '../../../packages/client/src/deploy-check/dry-runs.ts'
-import { handleOnly } from '../../../packages/client/src/queue/definitions/definitions.ts'
+import { waitForSchema } from '../../../packages/client/src/queue/definitions/definitions.ts'
 import { Declaring } from '../../../packages/client/src/queue/setup/declaring.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
 import { Worker } from '../../../packages/client/src/queue/working/worker.ts'
@@ -37,15 +37,7 @@ export const buildMutations: readonly Mutation[] = [
     'first-schema-decides',
     'a value that one build rejects is a dead letter',
     /is invalid|the event/,
-    () =>
-      method(
-        Worker.prototype,
-        handleOnly,
-        original =>
-          function (names, declared) {
-            original.call(this, names, declared)
-          },
-      ),
+    () => method(Worker.prototype, waitForSchema, () => () => {}),
   ),
   bug('replay-kills', 'a bug in a replay ends a paid order', /undone/, () =>
     method(JobSteps.prototype, 'holdFor', () => () => undefined),

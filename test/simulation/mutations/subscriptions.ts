@@ -11,7 +11,7 @@ import {
 } from '../../../packages/broker/src/jobs/state/subscription.ts'
 import { TopicRequests } from '../../../packages/broker/src/jobs/subscriptions/topic-requests.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
-import { handleOnly } from '../../../packages/client/src/queue/definitions/definitions.ts'
+import { waitForSchema } from '../../../packages/client/src/queue/definitions/definitions.ts'
 import { Worker } from '../../../packages/client/src/queue/working/worker.ts'
 import { simulateSubscriptions } from '../subscriptions/simulation.ts'
 import { Violation } from '../violation.ts'
@@ -73,10 +73,6 @@ export const subscriptionMutations: readonly Mutation[] = [
     }),
   ),
   bug('SUB-6', 'first-schema-decides', 'A rejected event is not offered to other builds.', () =>
-    method(Worker.prototype, handleOnly, original => {
-      return function (names, declared) {
-        original.call(this, names, declared)
-      }
-    }),
+    method(Worker.prototype, waitForSchema, () => () => {}),
   ),
 ]
