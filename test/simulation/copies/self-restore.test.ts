@@ -4,7 +4,8 @@ import { disasters, simulateSelfRestore } from './self-restore.ts'
 test.each(disasters)('empty instances restore a cluster only when it has ended: %s', async kind => {
   const { failure, restores } = await simulateSelfRestore(1, kind)
   expect(failure).toBeUndefined()
-  expect(restores).toBeGreaterThan(0)
+  // Instances without `join` are refused, and the old cluster starts again.
+  expect(restores > 0).toBe(kind !== 'alone')
 })
 
 test.each([2, 3])(
