@@ -152,6 +152,10 @@ function recordOwnership(
     heartbeatCount = 0
     process.assign(owned, groupId, { isLoose: true })
   })
+  // From JoinGroup's response until `group_join`, heartbeats have the next generation.
+  consumer.on('consumer.network.request', ({ payload }) => {
+    if (payload.apiName === 'JoinGroup') heartbeatCount = Number.POSITIVE_INFINITY
+  })
   consumer.on('consumer.heartbeat', ({ payload: { groupId, groupGenerationId } }) => {
     heartbeatCount += 1
     if (heartbeatCount === 2) process.own(groupId, groupGenerationId, owned)
