@@ -36,7 +36,7 @@ import { replayJournals } from './journal-replay.ts'
 import { corruptionReasonOf, usedBytesOf } from './lmdb-file.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { hasLostTail } from './lost-tail.ts'
-import { warnOfNetworkFileSystem } from './network-file-system.ts'
+import { checkFileSystem } from './network-file-system.ts'
 import { hasTornTail, salvage, unflushedAmong } from './salvage.ts'
 import { createdMarkerFile, SpareFiles, spareFile } from './spare-files.ts'
 import {
@@ -86,7 +86,7 @@ export class DataDirectory {
     this.#disk = disk
     this.#bootId = bootId
     mkdirSync(path, { recursive: true })
-    if (durability !== 'memory') warnOfNetworkFileSystem(path, log)
+    if (durability !== 'memory') checkFileSystem(path, () => this.names().length === 0, log)
     this.#lock = lock(path)
     try {
       this.#removeLeftovers()

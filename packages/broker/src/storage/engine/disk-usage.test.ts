@@ -4,7 +4,7 @@ import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { type StorageEngine, silentLogger } from '@klamm/base/env'
 import { temporaryDirectory } from '@klamm/base/fixture'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 
 function withListingError<T>(code: string, run: () => T): T {
@@ -49,23 +49,46 @@ test('the usage of the device includes the files of other programs', async () =>
   }
 })
 
-test.runIf(process.platform === 'linux').each([
-  ['NFS', 0x6969, 'fsync', ['NFS']],
-  ['SMB', 0xff534d42, 'os', ['SMB']],
-  ['ext4', 0xef53, 'fsync', []],
-  ['NFS', 0x6969, 'memory', []],
-] as const)('warns of network file systems: %s (%i), %s', async (_, type, durability, warned) => {
-  const directory = temporaryDirectory()
+function mount(directory: string, type: number): void {
   const stats = { ...fs.statfsSync(directory), type }
   const spy = vi.spyOn(fs, 'statfsSync').mockReturnValue(stats)
   syncBuiltinESMExports()
-  const warn = vi.fn()
-  try {
-    const log = { ...silentLogger, warn }
-    await openLmdbEngine({ directory: directory, durability, log }).close()
-    expect(warn.mock.calls.map(([, fields]) => fields.fileSystem)).toEqual(warned)
-  } finally {
+  onTestFinished(() => {
     spy.mockRestore()
     syncBuiltinESMExports()
-  }
+  })
+}
+
+test.runIf(process.platform === 'linux').each([
+  ['NFS', 0x6969],
+  ['SMB', 0xff534d42],
+])('refuses a new data directory on %s', (name, type) => {
+  const directory = temporaryDirectory()
+  mount(directory, type)
+  expect(() => openLmdbEngine({ directory, durability: 'fsync' })).toThrow(
+    new RegExp(`is on ${name},.*a local disk or a block volume`),
+  )
+  expect(fs.readdirSync(directory)).toEqual([])
 })
+
+test.runIf(process.platform === 'linux').each([
+  ['NFS', 0x6969, 'fsync', 'used', ['NFS']],
+  ['SMB', 0xff534d42, 'os', 'used', ['SMB']],
+  ['9P', 0x01021997, 'fsync', 'new', ['9P']],
+  ['ext4', 0xef53, 'fsync', 'new', []],
+  ['NFS', 0x6969, 'memory', 'new', []],
+] as const)(
+  'warns of network file systems: %s (%i), %s, %s',
+  async (_, type, durability, age, warned) => {
+    const directory = temporaryDirectory()
+    if (age === 'used') {
+      const engine = openLmdbEngine({ directory, durability })
+      await engine.open('a')
+      await engine.close()
+    }
+    mount(directory, type)
+    const warn = vi.fn()
+    await openLmdbEngine({ directory, durability, log: { ...silentLogger, warn } }).close()
+    expect(warn.mock.calls.map(([, fields]) => fields.fileSystem)).toEqual(warned)
+  },
+)

@@ -2,7 +2,7 @@
 // its writes, and working locks, which network file systems do not guarantee.
 
 import { statfsSync } from 'node:fs'
-import type { Logger } from '@klamm/base/env'
+import { type Logger, StorageError } from '@klamm/base/env'
 
 /** By the `f_type` of Linux's statfs(2). */
 const names: ReadonlyMap<number, string> = new Map([
@@ -21,11 +21,17 @@ const names: ReadonlyMap<number, string> = new Map([
   [0x65735546, 'FUSE (such as GlusterFS, sshfs, an object store or a folder shared with a VM)'],
 ])
 
-export function warnOfNetworkFileSystem(directory: string, log: Logger): void {
+/**
+ * Refuses to begin on NFS or SMB. A directory with data must still open, and the other types
+ * include local disks, such as those of a developer's VM, so these cases only get a warning.
+ */
+export function checkFileSystem(directory: string, isNew: () => boolean, log: Logger): void {
   const fileSystem = process.platform === 'linux' && names.get(statfsSync(directory).type >>> 0)
   if (!fileSystem) return
-  const message =
-    'the data directory is on a network file system, where LMDB can corrupt data: ' +
-    'move it to a local disk or a block volume'
-  log.warn(message, { directory, fileSystem })
+  const problem = 'where LMDB can corrupt data: move it to a local disk or a block volume'
+  if ((fileSystem === 'NFS' || fileSystem === 'SMB') && isNew()) {
+    const message = `the data directory ${directory} is on ${fileSystem}, ${problem}`
+    throw new StorageError('foreign', message)
+  }
+  log.warn(`the data directory is on a network file system, ${problem}`, { directory, fileSystem })
 }
