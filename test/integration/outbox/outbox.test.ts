@@ -276,6 +276,21 @@ test('invalid arguments insert nothing, and do not spoil the transaction', async
   await expect(kafka.queue('q', { outboxTable: 'x'.repeat(64) })).rejects.toThrow('63 bytes')
 })
 
+test('a connection of pg is refused as db outside a transaction', async () => {
+  await using queue = await queueWithTable<string>('unbegun')
+  await using stack = new AsyncDisposableStack()
+  const db = stack.adopt(await pool.connect(), each => each.release(true))
+  const refusal = /db is not in a transaction.*BEGIN.*autocommit: true/
+  await expect(queue.add('job', 'early', { db })).rejects.toThrow(refusal)
+  await queue.add('job', 'alone', { db, autocommit: true })
+  // pg sends its queries in order, so BEGIN need not be awaited.
+  await Promise.all([db.query('BEGIN'), queue.add('job', 'inside', { db })])
+  await db.query('COMMIT')
+  await expect(queue.add('job', 'late', { db })).rejects.toThrow(refusal)
+  await relayAll('unbegun')
+  expect(await dataIn(queue)).toEqual(['alone', 'inside'])
+})
+
 test.for(Object.entries(libraries))(
   '%s: a commit gives one job, a rollback none, and its pool relays but is refused as db',
   async ([name, open]) => {

@@ -17,11 +17,15 @@ export function tableOfCall(
   { db, autocommit, transaction, signal }: AddOptions,
   effect: string,
 ): OutboxTable {
-  const { run, poolAdvice } = databaseOf('db', db)
+  const { run, poolAdvice, isIdle } = databaseOf('db', db)
   checkOneOf('autocommit', autocommit, [true, false])
   if (poolAdvice !== undefined && autocommit !== true) {
     const problem = `db is a pool, so ${effect} even if your transaction rolls back`
     throw invalid(`${problem}; pass ${poolAdvice}, or set autocommit: true if there is none`)
+  }
+  if (isIdle && autocommit !== true) {
+    const problem = `db is not in a transaction, so ${effect} even if your other statements fail`
+    throw invalid(`${problem}; run BEGIN on it first, or set autocommit: true`)
   }
   if (transaction !== undefined) throw invalid('db and transaction must not both be set')
   if (signal?.aborted) throw abortedError(signal)

@@ -9,6 +9,8 @@ export interface Database {
   run(text: string, values: string[], timeoutMs?: number): unknown
   /** Set if each statement is known to commit on its own: how to get a transaction instead. */
   readonly poolAdvice?: string | undefined
+  /** Set if this is a single connection that is known to be outside a transaction. */
+  readonly isIdle?: boolean
   /** Returns a function that stops listening. */
   onIdleError?(listener: (error: Error) => void): () => void
 }
@@ -115,6 +117,14 @@ const libraries: readonly ((db: unknown) => Database | undefined)[] = [
         db.on('error', listener)
         return () => void db.off('error', listener)
       },
+    }
+  },
+  function pgClient(db) {
+    if (!has(db, 'query', 'getTransactionStatus')) return undefined
+    return {
+      run: (text, values) => db.query(text, values),
+      // The status is that of the last response, and a statement in flight may be BEGIN.
+      isIdle: db.readyForQuery === true && db.getTransactionStatus() === 'I',
     }
   },
 ]

@@ -224,7 +224,7 @@ export interface AddOptions {
    * transaction, and `Kafka.outbox` relays them once that commits. `duplicate` is always false.
    */
   readonly db?: Queryable | SqlClient | undefined
-  /** Whether `db` may be a pool, so that the jobs belong to no transaction. Default: false. */
+  /** Whether `db` may be outside a transaction, as a pool is. Default: false. */
   readonly autocommit?: boolean | undefined
   /** Stops waiting for the broker's acknowledgement. The jobs may be stored anyway. */
   readonly signal?: AbortSignal | undefined
