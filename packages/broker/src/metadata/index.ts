@@ -11,6 +11,7 @@ export {
   fsyncFeature,
   storedAutopilot,
 } from './autopilot/stored.ts'
+export { isPlacedByUser } from './autopilot/topic-policy.ts'
 export { isAclMatching } from './controller/acls.ts'
 export { firstRecords } from './controller/bootstrap.ts'
 export { assignBrokerId } from './controller/broker-ids.ts'

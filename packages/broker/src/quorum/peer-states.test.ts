@@ -23,6 +23,8 @@ test('a broker that waits only for its vote is not dispensable, but one that cop
   cluster.up([1, 2])
   cluster.run(2_000)
   for (const name of ['orders', 'events']) cluster.create(name)
+  // Its replica says nothing about the copies of the others.
+  cluster.create('scratch', { replicationFactor: 1 })
   cluster.run(2_000)
   cluster.isReplicating = false
   cluster.up([3])

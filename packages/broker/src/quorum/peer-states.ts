@@ -4,7 +4,7 @@
 import { type Address, addressText } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import type { PartitionImage } from '../metadata/image/partition.ts'
-import { storedAutopilot } from '../metadata/index.ts'
+import { isPlacedByUser, storedAutopilot } from '../metadata/index.ts'
 
 export type PeerAddress = Address & { readonly kind: 'tcp' }
 
@@ -129,9 +129,11 @@ export function isDispensable(
   if (voterIds.length !== 1 || !storedAutopilot(image).roles?.needed.includes(brokerId))
     return false
   // A broker with a complete copy is needed too while it waits for its vote.
-  return [...image.topics.values()].some(({ partitions }) =>
-    partitions.some(({ isr }) => !isr.includes(brokerId)),
-  )
+  return [...image.topics.values()].some(({ name, partitions }) => {
+    const isMeantForIt = ({ replicas }: PartitionImage): boolean =>
+      replicas.includes(brokerId) || !isPlacedByUser(image, name)
+    return partitions.some(each => isMeantForIt(each) && !each.isr.includes(brokerId))
+  })
 }
 
 /** Why the broker has no controller, and what to do. */

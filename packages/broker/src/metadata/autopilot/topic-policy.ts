@@ -52,12 +52,7 @@ export function topicPolicy(
   name: string,
   values = state.image.configs.of('topic', name),
 ): TopicPolicy {
-  const { topics, configs } = state.image
-  const queue = nameOf(values.get('klamm.queue.group'))
-  const isPriority = queue !== undefined && [`${queue}.high`, `${queue}.low`].includes(name)
-  const main = isPriority ? topics.byName(queue) : undefined
-  const ofMain = (config: string) => main && configs.of('topic', main.name).get(config)
-  const own = values.get(replicaConfigs.expected) ?? ofMain(replicaConfigs.expected)
+  const { own, isPinned, main } = choicesOf(state.image, name, values)
   const factorConfig = isInternalTopic(name)
     ? internalFactorConfigs.get(name)
     : 'default.replication.factor'
@@ -65,9 +60,28 @@ export function topicPolicy(
   return {
     wanted: wanted === undefined ? fullReplication : numberOf(wanted),
     isOwnCount: own !== undefined,
-    isPinned: isTrue(values.get(pinnedConfig) ?? ofMain(pinnedConfig)),
+    isPinned,
     main,
   }
+}
+
+/** Whether a user has chosen the topic's brokers or their number, so that it may omit a broker. */
+export function isPlacedByUser(image: PolicyState['image'], name: string): boolean {
+  const { own, isPinned } = choicesOf(image, name, image.configs.of('topic', name))
+  return own !== undefined || isPinned
+}
+
+function choicesOf(
+  { topics, configs }: PolicyState['image'],
+  name: string,
+  values: ReadonlyMap<string, string>,
+): Pick<TopicPolicy, 'isPinned' | 'main'> & { readonly own: string | undefined } {
+  const queue = nameOf(values.get('klamm.queue.group'))
+  const isPriority = queue !== undefined && [`${queue}.high`, `${queue}.low`].includes(name)
+  const main = isPriority ? topics.byName(queue) : undefined
+  const chosen = (config: string) =>
+    values.get(config) ?? (main && configs.of('topic', main.name).get(config))
+  return { own: chosen(replicaConfigs.expected), isPinned: isTrue(chosen(pinnedConfig)), main }
 }
 
 /** The cluster-wide value of a broker config, if a user has set it. */
