@@ -142,14 +142,14 @@ export class InboxFeed implements StoreFeed {
     // A retry or a redrive from before a migration has another key, and replaces no job.
     const dedup = job.dedup ?? (hasWindow || job.id !== key ? undefined : 0)
     // Such a producer was told that its job is stored, and would await a dropped one in vain.
-    const mayBeAwaited =
-      produced.mayBeAwaited && headerBytes(record.headers, jobHeaders.id) !== undefined
+    const isFromOldClient =
+      produced.isFromOldClient && headerBytes(record.headers, jobHeaders.id) !== undefined
     return {
       ...common,
       earlier: (job.dedup ?? produced.error) === undefined ? (kept ?? 'replaced') : undefined,
-      produced: { ...produced, job: { ...job, runAt, dedup }, mayBeAwaited, isScheduled: true },
+      produced: { ...produced, job: { ...job, runAt, dedup }, isFromOldClient, isScheduled: true },
       note: noteOffset === undefined ? undefined : [this.#partition.partitionIndex, noteOffset],
-      isDeduplicated: hasWindow && job.id === key && !mayBeAwaited,
+      isDeduplicated: hasWindow && job.id === key && !isFromOldClient,
       windowMs: mayBeJobId(record.key) ? windowMs : undefined,
       ageMs: Math.floor(this.#services.clock.wallMs()) - record.timestamp,
       token: adoption?.token,

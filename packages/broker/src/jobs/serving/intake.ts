@@ -96,8 +96,8 @@ function addRecords(store: Store, partition: Partition, fromOffset: number): num
   const add = (record: ProducedRecord): void => {
     const job = producedJobOf(partition, record, store.rules)
     // Current clients send the jobs of a transaction as records too.
-    const mayBeAwaited = job.mayBeAwaited && !isTransactionalBatch(header)
-    addProduced(store, ownLog, { ...job, mayBeAwaited })
+    const isFromOldClient = job.isFromOldClient && !isTransactionalBatch(header)
+    addProduced(store, ownLog, { ...job, isFromOldClient })
   }
   try {
     const cursor = openRecords(batch, header)

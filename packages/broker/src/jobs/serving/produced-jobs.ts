@@ -103,7 +103,7 @@ export function producedJobOf(
     delayMs,
     error,
     warning,
-    mayBeAwaited: isIdValid && !hasOptions,
+    isFromOldClient: isIdValid && !hasOptions,
   }
 }
 

@@ -74,8 +74,11 @@ export interface ProducedJob {
   readonly isScheduled?: boolean | undefined
   /** It had been due before its queue became a store, and `runAt` ends its back-off. */
   readonly isRetry?: boolean | undefined
-  /** Whether it has an id and no options, as from a program that may await it in `Q.job-events`. */
-  readonly mayBeAwaited: boolean
+  /**
+   * Whether it has an id and no options, as from a program that may await it in `Q.job-events`.
+   * Outbox messages store it under this name.
+   */
+  readonly isFromOldClient: boolean
   /** The count from which its producer has computed the partition, if it has said so. */
   readonly partitions?: number | undefined
 }

@@ -14,7 +14,7 @@ import { applyForwarded, type Forwarded } from './forwarded.ts'
 export const otherTopics: OtherTopics<Store> = {
   arriving(store, source, given) {
     const produced = withShareState(store, source, given)
-    if (produced?.mayBeAwaited) {
+    if (produced?.isFromOldClient) {
       expectReaders(store)
       // The new job takes the id, but an event for the earlier one may still come.
       const earlier = findJob(store, produced.job.id)
