@@ -84,6 +84,15 @@ export type StepWait = StepStart &
     | { readonly kind: 'stored' }
   )
 
+/** A repeated failure that other steps have followed. A worker replays its attempt with this. */
+export interface FollowedFailure extends Pick<StepStart, 'after'>, Pick<StepFailure, 'thrown'> {
+  readonly order: number
+  /** The `order` of the job's last end when that attempt was over. */
+  readonly lastEnd: number
+  /** As the handler has seen it in that attempt. */
+  readonly attemptsMade: number
+}
+
 /** A name occurs once for each failure that the handler has got, and at most once otherwise. */
 export interface JobStep extends StepStart {
   readonly kind: 'run' | 'sleep' | 'event' | 'invoke'
@@ -98,6 +107,8 @@ export interface JobStep extends StepStart {
   readonly mayMove?: boolean | undefined
   /** The `order` of its failure, if other steps have followed that and a retry repeats it. */
   readonly firstOrder?: number | undefined
+  /** The first such failures, oldest first. */
+  readonly followed?: readonly FollowedFailure[] | undefined
   /** See `StepWait`. With `events`, `event` is the one that has ended the wait. */
   readonly event?: string | undefined
   readonly events?: readonly string[] | undefined

@@ -3,7 +3,6 @@
 import { JobReports } from '../../../packages/client/src/queue/output/job-reports.ts'
 import { RetryOrder } from '../../../packages/client/src/queue/steps/core/retry-order.ts'
 import { RunMachine } from '../../../packages/client/src/queue/steps/core/run-machine.ts'
-import { StepReplay } from '../../../packages/client/src/queue/steps/core/step-replay.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/steps/handler-steps.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
 import { ReportPlaces } from '../../../packages/client/src/queue/steps/report-places.ts'
@@ -105,7 +104,15 @@ export const exactStepMutations: readonly Mutation[] = [
     'repeats-renamed',
     'EXACT-2',
     'a replay does not wait for a step that may be renamed',
-    () => method(StepReplay.prototype, 'expect', () => () => {}),
+    () =>
+      method(RunMachine.prototype, 'timedOut', original => {
+        return function () {
+          const hold = original.call(this)
+          if (typeof hold !== 'object' || hold.newStep === undefined) return hold
+          this.replay.stopExpecting([this.replay.missing ?? []].flat())
+          return 'skipped'
+        }
+      }),
     'rename',
   ),
   bug('drops-loose-output', 'EXACT-5', 'a value that is written beside a step is lost', () =>

@@ -1,7 +1,9 @@
 // The two kinds of jobs with steps, as which the generated handlers run.
 
 import type { JobContext } from '@klamm/client'
-import { runOf } from '../../../packages/client/src/queue/working/job-run.ts'
+import { runOf as linkOf } from '../../../packages/client/src/define/handlers.ts'
+import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
+import { type JobRun, runOf } from '../../../packages/client/src/queue/working/job-run.ts'
 
 /** See docs/internals/design/steps.md#unmarked-jobs. */
 export type Mode = 'marked' | 'unmarked'
@@ -14,6 +16,11 @@ function unmark(context: object): void {
   const { open } = host
   Object.assign(host, { replay: undefined, values: undefined })
   host.open = onEnd => ({ ...open.call(host, onEnd), isUnmarked: true })
+}
+
+/** Whether this call of a handler only replays an attempt that has failed. */
+export function isRehearsal(context: object): boolean {
+  return !((linkOf(context as JobContext) as JobRun<unknown, unknown>).steps instanceof JobSteps)
 }
 
 export function inMode<Job, Context extends object, Result>(

@@ -13,7 +13,7 @@ import { threadLink } from '../queue/definitions/definitions.ts'
 import { asError, type ErrorFields, errorFields, errorText } from '../queue/errors/thrown.ts'
 import { matcherOf, type ReplaySettings, withErrors } from '../queue/options/replay-options.ts'
 import { holdOfFailure } from '../queue/steps/core/failed-runs.ts'
-import { failedRunOf, hasSteps } from '../queue/steps/host/replay-inputs.ts'
+import { failedRunOf, hasSteps, rehearsalsOf } from '../queue/steps/host/replay-inputs.ts'
 import { base64Of, bytesOf } from '../queue/store/job-format.ts'
 import type { ErrorList } from '../queue/types/replay-types.ts'
 import type { JobHandler } from '../queue/types/types.ts'
@@ -70,6 +70,8 @@ export class DryRuns {
     const replaying = hasSteps(job) && this.#replaying
     const given = replaying ? job : { ...job, steps: undefined, undo: undefined, replay: undefined }
     const isRemoved = matcherOf(this.#code.kinds.get(job.name)?.replay.removedSteps)
+    const renamed = replaying && (await this.#rehearse(replaying, job))
+    if (renamed) return renamed
     // Without a stored step to stop at, the handler might run to its end.
     const hasStop = job.undo || job.steps?.some(({ name }) => !isRemoved?.(name))
     const handler = (hasStop && replaying) || this.#validating
@@ -124,6 +126,18 @@ export class DryRuns {
     }
   }
 
+  async #rehearse(handler: JobHandler, job: Job): Promise<Forecast | undefined> {
+    for (const forms of rehearsalsOf(job)) {
+      let forecast: Forecast | undefined
+      for (const form of forms) {
+        ;[forecast] = await this.#run(handler, form, true)
+        if (forecast?.[0] !== 'held') break
+      }
+      if (forecast !== undefined) return forecast
+    }
+    return undefined
+  }
+
   async #run(handler: JobHandler, job: Job, assumesAccepted: boolean): Promise<Outcome> {
     const { format, context: queue } = this.store
     const { clock } = queue.core.env
@@ -137,7 +151,8 @@ export class DryRuns {
     }
     const dryRun: DryRun = {
       end,
-      fail: error => end(...this.#outcomeOf(errorFields(error), job, steps)),
+      fail: error =>
+        'isRehearsal' in job ? end() : end(...this.#outcomeOf(errorFields(error), job, steps)),
       readSignal: async ({ name, event = name }, value) => {
         const values = this.#code.kinds.get(job.name)?.signals.get(event)
         return values && (await readSignal(values, value, run?.context, name))
@@ -156,7 +171,8 @@ export class DryRuns {
     }
     const start = async (): Promise<void> => {
       // The last attempt shows how a failure that repeats would end.
-      const claimed = { ...job, claim: [0, 1], isLastAttempt: true } as const
+      const isLastAttempt = !('isRehearsal' in job) || job.isLastAttempt
+      const claimed = { ...job, claim: [0, 1], isLastAttempt } as const
       await prepareJob(format, bytesOf(job.data), bytesOf(job.state))
       await format.steps.prepareJob(claimed)
       const decoded = decodeJob(format, queue.name, { job: claimed }, () => steps.methods)

@@ -192,6 +192,7 @@ function checkCopies(history: History): void {
 
 function checkCalls(history: History): void {
   const [undo] = eventsOf(history, 'undo')
+  history.must('STEP-2', !history.hasRehearsedCall, 'a rehearsal has called a function')
   for (const { name, index, run } of eventsOf(history, 'call')) {
     const follows = (event: Event | undefined): boolean => index > (event?.index ?? index)
     const [done] = eventsOf(history, history.isInterrupted ? 'resolved' : 'done', name)

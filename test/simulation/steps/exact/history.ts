@@ -61,6 +61,8 @@ export class History {
   readonly firsts = new Set<string>()
   /** A worker or the broker has stopped abruptly while the job was unfinished. */
   isInterrupted = false
+  /** The replay of a failed attempt, which is no run of the job, has called a step's function. */
+  hasRehearsedCall = false
 
   constructor(id: string, program: Program) {
     this.id = id

@@ -123,7 +123,7 @@ export function programOf(random: Random): Program {
   return { parts, onError, dies: random.chance(0.2), cancelAt }
 }
 
-/** One branch has an unlisted step, and another fails the attempt some time after its failure. */
+/** An unlisted step follows a failure that ends the attempt, in its `finally` or another branch. */
 export function programBesideFailure(random: Random): Program {
   let count = 0
   const group = (is: Group['is'], ...parts: Part[]): Group => ({
@@ -145,7 +145,10 @@ export function programBesideFailure(random: Random): Program {
   const failing = group('finally', run(undefined, 1), { is: 'sleep', name: 'cleanup', ms: 3_000 })
   const before = random.pick([run(), group('all', run(), run()), group('race', run(), rest())])
   const changed = group('changed', run('unlisted'), random.pick([run(), rest()]))
-  const parts = [run('first'), group('all', failing, group('sequence', before, changed))]
+  const beside = group('all', failing, group('sequence', before, changed))
+  const cleanup = group('sequence', changed, { is: 'sleep', name: 'cleanup', ms: 3_000 })
+  const behind = group('finally', run(undefined, 1), cleanup)
+  const parts = [run('first'), random.chance(0.6) ? beside : behind]
   return { parts, onError: 'retry', dies: false, cancelAt: undefined }
 }
 

@@ -6,7 +6,7 @@ import { type Job, type JobContext, Kafka } from '@klamm/client'
 import { defineQueue, typed } from '@klamm/client/queue'
 import type { SimNode } from '@klamm/sim'
 import { limiter } from '../limiter.ts'
-import { inMode } from '../modes.ts'
+import { inMode, isRehearsal } from '../modes.ts'
 import { errorClasses, interpret } from './handler.ts'
 import { eventsOf, type History, type Note, type Run } from './history.ts'
 import { type Change, changeOf, partsIn, type Step } from './programs.ts'
@@ -108,19 +108,20 @@ export class Service {
     return Promise.all(Array.from({ length: this.#outside.scenario.slots }, take))
   }
 
-  #run(
-    job: Pick<Job, 'id' | 'attemptsMade' | 'write'>,
-    { step, signal }: JobContext,
-  ): Promise<unknown> {
+  #run(job: Pick<Job, 'id' | 'attemptsMade' | 'write'>, context: JobContext): Promise<unknown> {
+    const { step, signal } = context
     const { has, lists, edit } = this.#build
     const history = present(this.#outside.histories.get(job.id), 'a known job')
     const lacksSteps = ![...has, ...lists].includes('unlisted')
     const renames = edit === 'rename'
-    const run = history.start({ attemptsMade: job.attemptsMade, lacksSteps, renames })
+    const rehearses = isRehearsal(context)
+    const given = { attemptsMade: job.attemptsMade, lacksSteps, renames }
+    const run = rehearses ? { ...given, number: 0, events: [] } : history.start(given)
     const note = (note: Note): void => {
-      if (!this.#isKilled) this.#outside.note(history, run, note)
+      if (note.is === 'call' && rehearses) history.hasRehearsedCall = true
+      if (!this.#isKilled && !rehearses) this.#outside.note(history, run, note)
     }
-    this.#open.set(run, history)
+    if (!rehearses) this.#open.set(run, history)
     note({ is: 'start', text: `(${has})` })
     signal.addEventListener('abort', () =>
       note({ is: 'aborted', text: signal.reason.code ?? signal.reason.name }),

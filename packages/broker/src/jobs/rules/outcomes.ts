@@ -15,6 +15,7 @@ import { detailKey, kinds } from '../state/keys.ts'
 import { suspendOutput } from '../state/output.ts'
 import { endStepHold, moveJob, setInvalid } from '../state/states.ts'
 import { countEvent, countRun } from '../state/statistics.ts'
+import { attemptsSeen } from '../state/step-rows.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import { isStopping, isUndoing, pendingUndos } from '../state/undo-rows.ts'
 import type { Worker } from '../state/workers.ts'
@@ -84,11 +85,12 @@ export function applyOutcome(
   noteSurvival(job)
   if (outcome.is === 'failed') {
     store.tally[outcome.isFinal === true ? 'rejected' : 'released'] += 1
+    const attemptsMade = attemptsSeen(job)
     recordFailure(store, job, outcome)
     const isLast = outcome.isFinal === true || job.attemptsMade >= attemptsOf(store, job)
     const isDeferred = isUndoing(job) || (isLast && pendingUndos(store, job).length > 0)
     if (outcome.repeats !== undefined && !isDeferred)
-      repeatSteps(store, job, outcome.repeats, isLast)
+      repeatSteps(store, job, outcome.repeats, isLast, attemptsMade)
   }
   if (outcome.is === 'suspended') {
     countRun(store, job, true)
@@ -156,7 +158,8 @@ function endDelayedRun(store: Store, job: Job, { repeats }: JobOutcome & { is: '
   // Its next run starts from the top, so it counts towards rate limits.
   if (job.extras !== undefined) job.extras.hasSuspended = undefined
   // Otherwise each replay would get the failure that has made the handler ask.
-  if (repeats !== undefined && !isUndoing(job)) repeatSteps(store, job, repeats, false)
+  if (repeats !== undefined && !isUndoing(job))
+    repeatSteps(store, job, repeats, false, attemptsSeen(job))
 }
 
 function outcomeRefusal(store: Store, job: Job, outcome: JobOutcome): JobRefusal | undefined {

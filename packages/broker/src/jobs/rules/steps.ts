@@ -3,6 +3,7 @@
 import { assert } from '@klamm/base'
 import {
   delayedStepError,
+  type FollowedFailure,
   type JobOperations,
   type JobRefusal,
   jobLimits,
@@ -40,6 +41,9 @@ import { quoted } from '../table/core/key-parts.ts'
 import { compensationIn } from './compensations.ts'
 import { noteProgress, noteStepFailure } from './last-error.ts'
 import { stepDueMs } from './step-times.ts'
+
+/** Each has the step's error, and costs a worker a replay. */
+const maxFollowed = 5
 
 type Given = JobOperations['endStep'][0]
 type Stored = Exclude<JobOperations['endStep'][1], false> | JobRefusal
@@ -110,7 +114,8 @@ function rowOf(store: Store, job: Job, given: Given, earlier: StepRow | undefine
   const { nowMs, random } = store
   const { name, kind, value, failure } = given
   const startedAt = earlier?.startedAt ?? given.startedAt
-  const step = { ...stepStartOf(given), kind, startedAt, firstOrder: earlier?.firstOrder }
+  const { firstOrder, followed } = earlier ?? {}
+  const step = { ...stepStartOf(given), kind, startedAt, firstOrder, followed }
   if (failure === undefined) return { ...step, endedAt: nowMs, value, errors: earlier?.errors }
   const { error, thrown, stack, isFinal, backoff } = failure
   const latest = { at: nowMs, error: error.slice(0, jobLimits.stepErrorLength) }
@@ -126,12 +131,14 @@ function rowOf(store: Store, job: Job, given: Given, earlier: StepRow | undefine
 /**
  * After a failed attempt: takes these failures out of the job's history, so that the steps run
  * again. After the `last` attempt that applies to final ones too, for an operator's retry.
+ * `attemptsMade` is what its handler has seen.
  */
 export function repeatSteps(
   store: Store,
   job: Job,
   orders: readonly number[],
   isLast: boolean,
+  attemptsMade: number,
 ): void {
   const named = new Set<number | undefined>(orders)
   const isRepeated = ({ order, error, child, isFinal }: StepRow): boolean =>
@@ -142,6 +149,9 @@ export function repeatSteps(
   }
   const first = Math.min(...steps.filter(isRepeated).map(({ order = 0 }) => order))
   const passed = Math.max(0, ...steps.map(({ after = 0 }) => after))
+  // A replay of the attempt would take a call whose row is deleted for a new step.
+  const keepsRows = steps.every(step => !isRepeated(step) || step.child || step.kind === 'run')
+  const attempt = keepsRows ? { lastEnd: job.extras?.stepEnds ?? 0, attemptsMade } : undefined
   for (const step of steps) {
     const { name, kind, outer, around, namesakes, startedAt, error, errors, after = 0 } = step
     if (!isRepeated(step)) {
@@ -151,15 +161,22 @@ export function repeatSteps(
     else if (kind !== 'run' || readStep(store, job, name)) deleteStep(store, job, step)
     else {
       const row = { name, kind, outer, around, namesakes, startedAt, error, errors }
-      putStep(store, job, { ...row, ...placeOf(step, passed) }, step)
+      putStep(store, job, { ...row, ...placeOf(step, passed, attempt) }, step)
     }
   }
 }
 
 /** Where a replay gives the handler the next end of a failed step, and how long it waits for it. */
-function placeOf(step: StepRow, passed: number): Pick<StepRow, 'firstOrder' | 'gapMs'> | undefined {
-  const { after, order = never, firstOrder = order, gapMs } = step
-  return after !== undefined && firstOrder <= passed ? { firstOrder, gapMs } : undefined
+function placeOf(
+  step: StepRow,
+  passed: number,
+  attempt: Pick<FollowedFailure, 'lastEnd' | 'attemptsMade'> | undefined,
+): Pick<StepRow, 'firstOrder' | 'followed' | 'gapMs'> | undefined {
+  const { after, order = never, firstOrder = order, gapMs, thrown, followed = [] } = step
+  if (after === undefined || firstOrder > passed) return undefined
+  if (attempt === undefined || order > passed || followed.length >= maxFollowed)
+    return { firstOrder, gapMs, followed: step.followed }
+  return { firstOrder, gapMs, followed: [...followed, { ...attempt, order, after, thrown }] }
 }
 
 /**

@@ -93,7 +93,8 @@ export function continueUndoing(store: Store, job: Job): void {
     endAsCancelled(store, job, !extras.isReplaced || findJob(store, job.id)?.number === job.number)
     return
   }
-  if (death.repeats !== undefined) repeatSteps(store, job, death.repeats, true)
+  if (death.repeats !== undefined)
+    repeatSteps(store, job, death.repeats, true, extras.undo?.attemptsMade ?? 0)
   killJob(store, job, death.failure, death)
 }
 

@@ -138,6 +138,11 @@ export function endWait(
   return putStep(store, job, ended, step)
 }
 
+/** The `attemptsMade` that the handler sees in the current attempt. */
+export function attemptsSeen(job: Job): number {
+  return job.extras?.attemptsBefore ?? job.attemptsMade
+}
+
 /** Progress gives the job all its attempts again. Its handler must not see that in a replay. */
 export function renewAttempts(job: Job): void {
   if (job.attemptsMade > 0) extrasOf(job).attemptsBefore = job.attemptsMade
@@ -179,10 +184,12 @@ export function lengthOf({
   thrown = '',
   errors = [],
   events,
+  followed = [],
   isUncounted,
 }: StepRow): number {
   if (isUncounted) return 0
-  const length = value.length + thrown.length + lengthOfEvents(events)
+  const kept = followed.reduce((sum, { thrown = '' }) => sum + thrown.length, 0)
+  const length = value.length + thrown.length + kept + lengthOfEvents(events)
   return errors.reduce((sum, { error }) => sum + error.length, length)
 }
 

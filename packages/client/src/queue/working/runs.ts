@@ -18,6 +18,7 @@ import { failureRunner, isFailureJob } from './failure-runs.ts'
 import { MissingResult } from './job-result.ts'
 import { JobRun, type RunEnd, type Runner } from './job-run.ts'
 import type { Batching } from './job-source.ts'
+import { afterRehearsals } from './rehearsals.ts'
 
 export interface PreparedRun<Data, Result> {
   readonly run: JobRun<Data, Result>
@@ -80,7 +81,9 @@ export function singleRun<Data, Result>(
       return
     }
     const { held } = attempt
-    const runner = isFailureJob(held.job) ? failureRunner(store, worker, held) : worker.runner
+    const runner = isFailureJob(held.job)
+      ? failureRunner(store, worker, held)
+      : afterRehearsals(context, attempt, settings)
     trace = traceOf(context, [attempt])
     if (trace === undefined) run.start(runner)
     else trace.around(() => run.start(runner))

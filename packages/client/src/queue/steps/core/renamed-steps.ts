@@ -2,6 +2,7 @@
 // replay does not otherwise wait for them (docs/internals/design/steps.md#renamed-steps).
 
 import type { JobStep } from '@klamm/protocol/jobs'
+import { failedAttempts } from './failed-attempts.ts'
 
 /** The steps for which `isFirst` holds, and all that began after the end of one of them. */
 function chainFrom(steps: readonly JobStep[], isFirst: (step: JobStep) => boolean): Set<JobStep> {
@@ -16,7 +17,7 @@ function chainFrom(steps: readonly JobStep[], isFirst: (step: JobStep) => boolea
 
 /**
  * The steps that began after a failure which a retry repeats, apart from those that the failure
- * itself has led to, as in a `catch`. Most of them are in other branches.
+ * itself has led to, as in a `catch`, and those that a rehearsal has looked for.
  */
 export function besideFailures(steps: readonly JobStep[]): JobStep[] {
   const movable = steps.filter(({ mayMove }) => mayMove)
@@ -24,6 +25,7 @@ export function besideFailures(steps: readonly JobStep[]): JobStep[] {
   // A failure that is repeated has lost its number.
   const ends = new Set(steps.map(({ order }) => order))
   const caused = chainFrom(movable, ({ after, gapMs }) => !ends.has(after) && gapMs === undefined)
+  for (const { followers } of failedAttempts(steps)) for (const step of followers) caused.add(step)
   return movable.filter(step => step.error === undefined && !caused.has(step))
 }
 

@@ -21,6 +21,7 @@ export interface RunSettings {
   readonly steps: readonly JobStep[]
   /** See `StepHistory`. */
   readonly isUnmarked?: boolean | undefined
+  readonly isRehearsal?: boolean | undefined
   readonly isRemoved?: ((name: string) => boolean) | undefined
   /** See `ClaimedJob`. */
   readonly interrupted?: readonly string[] | undefined
@@ -121,7 +122,7 @@ export class RunMachine<C extends Call> {
     this.#undos = undo && new Map(undo.map(({ name, rank }) => [name, rank]))
     this.#isUndoing = undo !== undefined && this.missingUndo === undefined
     const { retries } = this.replay
-    if (retries === undefined) return
+    if (retries === undefined || settings.isRehearsal) return
     const beside = besideFailures(steps).filter(({ name }) => !isRemoved?.(name))
     const hasLoser = retries.hasLoserBefore(beside)
     this.#isProbe = undo === undefined && hasLoser && retries.unfinished !== undefined
@@ -199,6 +200,7 @@ export class RunMachine<C extends Call> {
 
   /** The handler must not get this stored step. It stays missing, which holds the job. */
   holdAt(stored: JobStep, problem: string): void {
+    if (this.#settings.isRehearsal) return
     const error = problem.slice(0, holdErrorLength).toWellFormed()
     this.#hold ??= { step: stored.name, reason: 'missing', error }
     this.replay.expect([stored])
@@ -221,7 +223,8 @@ export class RunMachine<C extends Call> {
     assert(this.answers(call.isInner), 'no step begins in a run that is over')
     assert(this.#abort === undefined, 'no step begins after an abort')
     assert(!this.#calls.has(call.name), 'a name has one call at a time')
-    const isAdded = !this.#settings.isUnmarked && isInserted(stored)
+    const { isUnmarked, isRehearsal } = this.#settings
+    const isAdded = !isUnmarked && isInserted(stored) && (!isRehearsal || hasEnded(stored))
     if (this.#undos !== undefined && !this.#replaysForUndo(call, stored, isAdded)) return 'ignore'
     this.#calls.set(call.name, call)
     if (isAdded && call.kind === 'run' && !call.isInner && this.replay.isBetweenSteps)
@@ -233,12 +236,13 @@ export class RunMachine<C extends Call> {
     assert(this.#undos === undefined, 'no step starts in a job that is being undone')
     this.#open.add(call)
     const mustWait = this.replay.missing !== undefined || this.hasDeferred || this.#isProbe
-    if (call.isInner || !mustWait) return 'start'
+    if (call.isInner || !(mustWait || isRehearsal)) return 'start'
     if (isAdded && this.replay.missing !== undefined) {
       this.#hasInserted = true
       return 'insert'
     }
-    if (stored === undefined) {
+    // A rehearsal has only one of the failures under a name.
+    if (stored === undefined && !(isRehearsal && this.#otherNames?.has(call.name))) {
       this.#addedStep ??= call.name
       this.#newCalls = (this.#newCalls ?? new Map()).set(call, this.replay.position)
     }
@@ -432,6 +436,11 @@ export class RunMachine<C extends Call> {
       this.#isProbe = false
       return 'skipped'
     }
+    // Whether a `catch` calls a step may depend on the world outside.
+    if (stored !== undefined && this.#settings.isRehearsal && !this.#hasStandIn(stored)) {
+      this.replay.stopExpecting([stored])
+      return 'skipped'
+    }
     // It may follow the step that is being retried, and no new step stands in its place.
     if (stored?.mayMove && !this.#hasStandIn(stored)) {
       this.replay.stopExpecting(followersOf(this.#settings.steps, stored))
@@ -484,7 +493,7 @@ export class RunMachine<C extends Call> {
   }
 
   #takeDeferred(): readonly C[] {
-    if ((this.#abort ?? this.replay.missing) !== undefined) return []
+    if ((this.#abort ?? this.replay.missing) !== undefined || this.#settings.isRehearsal) return []
     const calls = this.#deferred
     const waits = ({ name }: C): boolean => this.#isProbe && !this.replay.retries?.isRetried(name)
     this.#deferred = calls.filter(waits)

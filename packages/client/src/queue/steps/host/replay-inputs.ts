@@ -4,11 +4,12 @@
 import type { ClaimedJob, JobStep } from '@klamm/protocol/jobs'
 import { type ErrorFields, errorText, isUnrecoverable } from '../../errors/thrown.ts'
 import { matcherOf, type ReplaySettings } from '../../options/replay-options.ts'
+import { failedAttempts, hasGonePast, stepsIn } from '../core/failed-attempts.ts'
 import { type FailedRun, sourceOf } from '../core/failed-runs.ts'
 import { StepReplay } from '../core/step-replay.ts'
 import type { StepHistory, Verdict } from '../step-host.ts'
 
-type Job = Omit<ClaimedJob, 'claim' | 'data'>
+type Job = Omit<ClaimedJob, 'claim' | 'data'> & Pick<StepHistory, 'isRehearsal'>
 
 /** How far a run has got. */
 export interface RunPlace {
@@ -34,9 +35,29 @@ export function historyOf(
   settings: ReplaySettings,
   steps: readonly JobStep[],
 ): StepHistory {
-  const { patienceMs = 0, undo, interrupted } = job
+  const { patienceMs = 0, undo, interrupted, isRehearsal } = job
   const { removedSteps } = settings.changesOf?.(job.name) ?? settings
-  return { steps, isUnmarked: isUnmarked(job), removedSteps, interrupted, patienceMs, undo }
+  const given = { interrupted, patienceMs, undo, isRehearsal }
+  return { steps, isUnmarked: isUnmarked(job), removedSteps, ...given }
+}
+
+/**
+ * For each failed attempt that must be replayed before the job runs: the forms that the job may have
+ * had in it, because `isLastAttempt` is not stored. The job is held if all forms of one are.
+ */
+export function rehearsalsOf<Given extends Job>(job: Given): Given[][] {
+  const { steps, undo } = job
+  if (steps === undefined || undo !== undefined) return []
+  const attempts = failedAttempts(steps).filter(attempt => !hasGonePast(steps, attempt))
+  return attempts.map(attempt => {
+    const then = { steps: stepsIn(steps, attempt), attemptsBefore: attempt.attemptsMade }
+    return [false, true].map(isLastAttempt => ({
+      ...job,
+      ...then,
+      isLastAttempt,
+      isRehearsal: true,
+    }))
+  })
 }
 
 export function failedRunOf(
