@@ -1,9 +1,8 @@
 // The two kinds of jobs with steps, as which the generated handlers run.
 
 import type { JobContext } from '@klamm/client'
-import { runOf as linkOf } from '../../../packages/client/src/define/handlers.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
-import { type JobRun, runOf } from '../../../packages/client/src/queue/working/job-run.ts'
+import { runOf } from '../../../packages/client/src/queue/working/job-run.ts'
 
 /** See docs/internals/design/steps.md#unmarked-jobs. */
 export type Mode = 'marked' | 'unmarked'
@@ -20,7 +19,7 @@ function unmark(context: object): void {
 
 /** Whether this call of a handler only replays an attempt that has failed. */
 export function isRehearsal(context: object): boolean {
-  return !((linkOf(context as JobContext) as JobRun<unknown, unknown>).steps instanceof JobSteps)
+  return !(runOf(context as JobContext).steps instanceof JobSteps)
 }
 
 export function inMode<Job, Context extends object, Result>(

@@ -8,7 +8,7 @@ import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { checkTrial, type Trial } from './checker.ts'
 import { checkEffects, endsQueue, recordEnd } from './effects.ts'
-import { inMode, type Mode } from './modes.ts'
+import { inMode, isRehearsal, type Mode } from './modes.ts'
 import { readOutput } from './output-checker.ts'
 import {
   childQueue,
@@ -155,6 +155,7 @@ class Site {
           }
           latest = signal
           const note = (event: Event): void => {
+            if (isRehearsal(context) && event.is !== 'call') return
             recordEnd(event, job.key, context)
             // A handler that is aborted or abandoned takes a path that is not stored.
             const isEffect = event.is === 'call' || event.is === 'done'
@@ -204,8 +205,9 @@ class Site {
       const first = events.length
       let latest: object | undefined
       const worker = queue.worker(
-        inMode(this.#mode, (job, { step }) => {
-          latest = job
+        inMode(this.#mode, (job, context) => {
+          const { step } = context
+          latest = isRehearsal(context) ? undefined : job
           const note = (event: Event): void => {
             if (latest === job || event.is === 'call' || event.is === 'done') events.push(event)
           }

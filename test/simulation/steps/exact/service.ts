@@ -2,7 +2,7 @@
 
 import { present, type Random, seededRandom } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
-import { type Job, type JobContext, Kafka } from '@klamm/client'
+import { type Job, type JobContext, type JobHandler, Kafka } from '@klamm/client'
 import { defineQueue, typed } from '@klamm/client/queue'
 import type { SimNode } from '@klamm/sim'
 import { limiter } from '../limiter.ts'
@@ -46,6 +46,7 @@ export class Service {
   readonly #classes = errorClasses()
   readonly #limit: ReturnType<typeof limiter>
   readonly #open = new Map<Run, History>()
+  readonly #rehearsed = new WeakSet<object>()
   #close: ((timeoutMs: number) => Promise<void>) | undefined
   #isKilled = false
 
@@ -80,6 +81,15 @@ export class Service {
       this.#close = () => worker.close()
       return
     }
+    // The context of a definition's handler does not lead to its run.
+    const queue = await orders.open()
+    const start = queue.worker.bind(queue) as (handler: JobHandler, options: object) => never
+    const noting = (handler: JobHandler, options: object) =>
+      start((job, context) => {
+        if (isRehearsal(context)) this.#rehearsed.add(job)
+        return handler(job, context)
+      }, options)
+    Object.assign(queue, { worker: noting })
     const worker = await orders.worker(
       (job, given) => {
         const context = given as unknown as JobContext
@@ -114,7 +124,7 @@ export class Service {
     const history = present(this.#outside.histories.get(job.id), 'a known job')
     const lacksSteps = ![...has, ...lists].includes('unlisted')
     const renames = edit === 'rename'
-    const rehearses = isRehearsal(context)
+    const rehearses = this.#rehearsed.has(job)
     const given = { attemptsMade: job.attemptsMade, lacksSteps, renames }
     const run = rehearses ? { ...given, number: 0, events: [] } : history.start(given)
     const note = (note: Note): void => {
