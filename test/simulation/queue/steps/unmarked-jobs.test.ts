@@ -161,31 +161,56 @@ test.for(['completed', 'cancelled'])(
     }),
 )
 
+/** Stores `reserve`, and then `charge` with `mail` within its time, all without numbers. */
+async function beginUnnumbered({ orders, add, clock }: Service): Promise<void> {
+  const old = (await orders.open()).worker(async (_, context) => {
+    const host = runOf(context).steps as JobSteps
+    const { claim } = host.held.job
+    const save = async (name: string, startedAt = clock.wallMs()): Promise<void> => {
+      await clock.sleep(10)
+      const step = { op: 'step', claim, name, value: btoa('1'), startedAt } as const
+      await host.store.operations.runPastLimit<'step'>(0, step)
+    }
+    await save('reserve')
+    const startedAt = clock.wallMs()
+    await save('mail')
+    await save('charge', startedAt)
+    await once(context.signal, 'abort')
+  })
+  await add()
+  await old.close({ timeoutMs: 0 })
+}
+
 test.for([
   ['charge', undefined, ['ship']],
   ['pay', { step: 'charge', reason: 'missing', newStep: 'pay' }, []],
 ] as const)('after steps without numbers, a call of %s gives the hold %j', ([name, held, ran]) =>
-  withBuilds({}, async ({ orders, add, deploy, act, clock, seen, job }) => {
-    const old = (await orders.open()).worker(async (_, context) => {
-      const host = runOf(context).steps as JobSteps
-      const { claim } = host.held.job
-      const save = async (name: string, startedAt = clock.wallMs()): Promise<void> => {
-        await clock.sleep(10)
-        const step = { op: 'step', claim, name, value: btoa('1'), startedAt } as const
-        await host.store.operations.runPastLimit<'step'>(0, step)
+  withBuilds({}, async service => {
+    await beginUnnumbered(service)
+    await service.deploy(async step => {
+      for (const each of ['reserve', name, 'ship']) await service.act(step, each)
+    })
+    expect([(await service.job())?.held, service.seen]).toEqual([held, ran])
+  }),
+)
+
+test.for([0, 200])('a parallel step without a number, renamed after %i ms, is held', ms =>
+  withBuilds({}, async service => {
+    const { deploy, act, job, seen, clock } = service
+    const code = (name: string) => async (step: Steps) => {
+      await act(step, 'reserve')
+      const mail = async () => {
+        if (ms > 0) await clock.sleep(ms)
+        await act(step, name)
       }
-      await save('reserve')
-      const startedAt = clock.wallMs()
-      await save('inside charge')
-      await save('charge', startedAt)
-      await once(context.signal, 'abort')
-    })
-    await add()
-    await old.close({ timeoutMs: 0 })
-    await deploy(async step => {
-      for (const each of ['reserve', name, 'ship']) await act(step, each)
-    })
-    expect([(await job())?.held, seen]).toEqual([held, ran])
+      await Promise.all([mail(), act(step, 'charge')])
+      await act(step, 'ship')
+    }
+    await beginUnnumbered(service)
+    await deploy(code('notify'))
+    expect((await job())?.held).toEqual({ step: 'mail', reason: 'missing', newStep: 'notify' })
+    await deploy(code('mail'))
+    expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])
   }),
 )
 

@@ -4,6 +4,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { StepHold } from '@klamm/protocol/job-holds'
+import type { JobStep } from '@klamm/protocol/jobs'
 import { formatValue } from '../../option-checks.ts'
 import { warnOnce } from '../../warn-once.ts'
 import { inMs, msOf } from '../common/durations.ts'
@@ -68,6 +69,8 @@ export class HandlerSteps implements Run {
   /** Whether the host takes the replay to be behind. */
   #isBehind: boolean
   #refusals = 0
+  /** See `unnumberedSteps`. */
+  readonly #unnumbered: (readonly [step: JobStep, around: JobStep[]])[] | undefined
 
   constructor(host: StepHost, clock: Clock, startedAtMs: number) {
     this.host = host
@@ -79,8 +82,10 @@ export class HandlerSteps implements Run {
     const { undo, steps, isUnmarked, removedSteps } = this.history
     const isRemoved = matcherOf(removedSteps)
     this.machine = new RunMachine({ ...this.history, isRemoved })
-    if (isUnmarked)
-      this.machine.replay.expect(unnumberedSteps(steps).filter(({ name }) => !isRemoved?.(name)))
+    if (isUnmarked) {
+      this.#unnumbered = [...unnumberedSteps(steps)].filter(([{ name }]) => !isRemoved?.(name))
+      this.#expectUnnumbered(around => around.length === 0)
+    }
     for (const step of isUnmarked ? steps : []) {
       const problem = isRemoved?.(step.name) ? undefined : unlistedClassIn(step, host.errors)
       if (problem !== undefined) this.machine.holdAt(step, problem)
@@ -418,6 +423,11 @@ export class HandlerSteps implements Run {
       machine.mismatched(stored)
       throw this.#misuse(`the step ${name} ${problem}; give it a new name`)
     }
+    if (this.#unnumbered && stored === undefined && kind === 'run' && !call.isInner && !this.undo) {
+      // Only a prompt answer to a later end shows that this call is not in a branch beside them.
+      const isOpen = (step: JobStep): boolean => machine.calls.get(step.name)?.isSettled !== true
+      this.#expectUnnumbered(around => !this.turns.isReacting || around.some(isOpen))
+    }
     if (machine.hasDueUndo(call, stored)) this.undo?.found(call.request)
     const admission = machine.begin(call, stored)
     if (machine.unreached === undefined) this.#setUnreached(undefined)
@@ -433,6 +443,12 @@ export class HandlerSteps implements Run {
     if (admission === 'defer' || slot !== undefined) call.defer(slot)
     if (admission !== 'defer') call.start()
     else if (isNew) call.validate()
+  }
+
+  #expectUnnumbered(isDue: (around: JobStep[]) => boolean): void {
+    const { replay } = this.machine
+    const uncalled = (this.#unnumbered ?? []).filter(([step]) => replay.peek(step.name) === step)
+    replay.expect(uncalled.filter(([, around]) => isDue(around)).map(([step]) => step))
   }
 
   #checkWait({ request, name, isInner }: StepCall): void {

@@ -426,7 +426,7 @@ export class RunMachine<C extends Call> {
     }
     const missing = this.#missing
     assert(missing !== undefined, 'only a blocked run times out')
-    const mayWait = this.isHeld || retries !== undefined
+    const mayWait = this.isHeld || retries !== undefined || this.#settings.isUnmarked === true
     assert(this.#waiting.size === 0 || mayWait, 'a run that is held has started no wait')
     if (this.isBusy) return undefined
     if (this.#hold !== undefined) return this.#hold

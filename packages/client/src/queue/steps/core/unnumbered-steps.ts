@@ -4,19 +4,17 @@
 import type { JobStep } from '@klamm/protocol/jobs'
 
 /**
- * The finished functions among them that a replay must call. One that has run within the time of
- * another may be its inner step, which no replay reaches.
+ * The finished functions among them, each with the outermost ones within whose time it has run. If
+ * there are any, it may be an inner step, which no replay reaches, or have run beside them.
  */
-export function unnumberedSteps(steps: readonly JobStep[]): JobStep[] {
+export function unnumberedSteps(steps: readonly JobStep[]): Map<JobStep, JobStep[]> {
   const finished = steps.filter(
     ({ kind, order, endedAt }) => kind === 'run' && order === undefined && endedAt !== undefined,
   )
-  const mayBeInner = (step: JobStep): boolean =>
-    finished.some(
-      other =>
-        other !== step &&
-        other.startedAt <= step.startedAt &&
-        (other.endedAt ?? 0) >= (step.endedAt ?? 0),
+  const around = (step: JobStep, others: readonly JobStep[]): JobStep[] =>
+    others.filter(
+      other => other.startedAt <= step.startedAt && (other.endedAt ?? 0) > (step.endedAt ?? 0),
     )
-  return finished.filter(step => !mayBeInner(step))
+  const outermost = finished.filter(step => around(step, finished).length === 0)
+  return new Map(finished.map(step => [step, around(step, outermost)]))
 }
