@@ -36,7 +36,7 @@ export type StepRequest = StepStart &
 export interface StepHistory {
   /** See docs/internals/design/steps.md#unmarked-jobs. */
   readonly isUnmarked?: boolean
-  /** The steps are those of an attempt that has failed, and none starts. See `failed-attempts.ts`. */
+  /** The steps are those of a failed attempt, and none starts. See `failed-attempts.ts`. */
   readonly isRehearsal?: boolean | undefined
   readonly removedSteps?: ReplayOptions['removedSteps']
   /** Without their values. */

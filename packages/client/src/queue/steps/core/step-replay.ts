@@ -180,9 +180,9 @@ export class StepReplay<Call> {
     return this.#ready.splice(0)
   }
 
-  /** Makes the replay wait for these stored steps too. */
+  /** Makes the replay wait for these stored steps too, after the others of their place. */
   expect(steps: readonly JobStep[]): void {
-    this.#expected.push(...steps.filter(step => !this.#expected.includes(step)))
+    this.#expected.unshift(...steps.filter(step => !this.#expected.includes(step)))
     this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
   }
 

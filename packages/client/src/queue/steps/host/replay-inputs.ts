@@ -42,7 +42,7 @@ export function historyOf(
 }
 
 /**
- * For each failed attempt that must be replayed before the job runs: the forms that the job may have
+ * For each failed attempt to replay before the job runs: the forms that the job may have
  * had in it, because `isLastAttempt` is not stored. The job is held if all forms of one are.
  */
 export function rehearsalsOf<Given extends Job>(job: Given): Given[][] {
