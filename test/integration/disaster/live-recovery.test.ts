@@ -30,6 +30,55 @@ async function threeVoters(stack: AsyncDisposableStack) {
   return { survivor, addresses, start, loseOthers }
 }
 
+test('empty voters form no cluster beside a broker that `voters` does not list', async () => {
+  await using stack = new AsyncDisposableStack()
+  const path = temporaryDirectory()
+  const firstPort = await freePorts(4)
+  const [own, ...addresses] = [0, 1, 2, 3].map(i => `127.0.0.1:${firstPort + i}`)
+  const logged: string[] = []
+  const note = (...args: unknown[]) => void logged.push(args.join())
+  const start = async (id: number, disk: string) => {
+    const broker = await startBroker({
+      ...{ mode: 'inline', env: {}, durability: 'os' },
+      ...{ id, cluster: '4kq2Jt0hQ3GmDq0mVvY0dw', voters: Object.fromEntries(addresses.entries()) },
+      ...(id === 3 && { peers: { advertise: `${own}` } }),
+      logger: { debug() {}, info: note, warn: note, error: note },
+      dataDirectory: join(path, `${disk}-${id}`),
+    })
+    stack.defer(() => broker.close({ timeoutMs: 0 }))
+    return broker
+  }
+  const startVoters = (disk: string) => Promise.all([0, 1, 2].map(id => start(id, disk)))
+  const [survivor, voters] = await Promise.all([start(3, 'old'), startVoters('old')])
+  await Promise.all([survivor, ...voters].map(each => each.ready()))
+  const topic = { topic: 'orders', replicaAssignment: [{ partition: 0, replicas: [3, 0, 1] }] }
+  await survivor
+    .client()
+    .admin()
+    .createTopics({ topics: [topic] })
+  await Promise.all(voters.map(each => each.close({ timeoutMs: 0 })))
+  const count = (text: string) => logged.filter(line => line.includes(text)).length
+  const founding = 'creating a new cluster'
+  expect(count(founding)).toBe(3)
+
+  // A platform replaces the voters before the operator has noticed.
+  const early = await startVoters('early')
+  await eventually(
+    async () => count(founding) + count('has the data') >= 6 || undefined,
+    'a decision',
+  )
+  expect(count(founding)).toBe(3)
+  await Promise.all(early.map(each => each.close({ timeoutMs: 0 })))
+
+  await survivor.close({ timeoutMs: 0 })
+  expect(await klamm('recover', join(path, 'old-3'), '--yes')).toMatchObject({ code: 0 })
+  const recovered = await start(3, 'old')
+  const next = await startVoters('new')
+  await Promise.all([recovered, ...next].map(each => each.ready()))
+  expect(count(founding)).toBe(3)
+  expect(await next[0]?.client().admin().listTopics()).toContain('orders')
+}, 120_000)
+
 test('the console recovers; workers go on, a replacement joins, an old disk is fenced', async () => {
   await using stack = new AsyncDisposableStack()
   const { survivor, addresses, start, loseOthers } = await threeVoters(stack)

@@ -31,10 +31,11 @@ export interface FixedMembershipOptions {
 }
 
 /**
- * After a recovery, a broker greets the configured voters that do not serve, at these intervals in
- * ms. It must be quick if they do not know of it, or their empty disks would form a new cluster.
+ * A broker greets the configured voters that do not serve, at these intervals in ms: after a
+ * recovery, and whenever they might form a new cluster because they do not know of it. `unknown`
+ * is a third of the time for which they listen.
  */
-const announceMs = { usual: 5_000, unknown: 100 }
+const announceMs = { usual: 5_000, unknown: 500 }
 
 export class FixedMembership implements AsyncDisposable {
   readonly #options: FixedMembershipOptions
@@ -43,6 +44,7 @@ export class FixedMembership implements AsyncDisposable {
   readonly #tasks: TaskScope
   #fenceWatch: AsyncDisposable | undefined
   #isNewCluster = false
+  #quorum: Broker['quorum'] | undefined
 
   constructor(options: FixedMembershipOptions) {
     const { brokerId, clusterId } = options.settings
@@ -145,27 +147,40 @@ export class FixedMembership implements AsyncDisposable {
     const place = { brokerId, clusterId, directoryId, voters, contacts, findsPeers: false }
     const original = new OriginalWatch({ brokerId, peers, clock: nodeClock, log })
     const { beforeStart, notices } = original
-    const broker = await open({ ...place, beforeStart, notices }, peers, log)
+    // Opening a large disk can take longer than empty voters listen.
+    if (this.#options.fence.lineage !== '' || !settings.voters.has(brokerId))
+      this.#tasks.spawn('greeting the voters', signal => this.#announce(signal))
+    const broker = await open({ ...place, beforeStart, notices }, peers, log).catch(async error => {
+      await this.#tasks[Symbol.asyncDispose]()
+      throw error
+    })
+    this.#quorum = broker.quorum
     peers.serve(broker.quorum)
     this.#fenceWatch = failWhenFenced({ ...this.#options, clock: nodeClock }, broker)
     this.#tasks.spawn('search for the original', signal =>
       original.run(() => broker.isServing, signal),
     )
-    if (this.#options.fence.lineage !== '')
-      this.#tasks.spawn('announcing the recovery', signal => this.#announce(broker, signal))
     return broker
   }
 
-  async #announce({ quorum }: Broker, signal: AbortSignal): Promise<never> {
-    const { peers, settings } = this.#options
+  async #announce(signal: AbortSignal): Promise<never> {
+    const { peers, settings, fence } = this.#options
     const { voters, brokerId } = settings
-    for (;;) {
-      const { cluster } = quorum.image
-      const missing = [...voters].filter(([id]) => id !== brokerId && !cluster.isUnfenced(id))
-      const addresses = missing.map(([, address]) => address)
-      await greet({ peers, clock: nodeClock }, addresses, signal)
+    for (let dueMs = 0; ; ) {
+      const quorum = this.#quorum
+      const isLed = quorum !== undefined && quorum.controllerId !== -1
+      const serves = (id: number) => isLed && quorum.image.cluster.isUnfenced(id)
+      const missing = [...voters].filter(([id]) => id !== brokerId && !serves(id))
       const isUnknown = !voters.has(brokerId) && missing.length === voters.size
-      await nodeClock.sleep(isUnknown ? announceMs.unknown : announceMs.usual, signal)
+      const isRecovered = fence.lineage !== ''
+      const isDue = isRecovered && nodeClock.monotonicMs() >= dueMs
+      if (isDue || (isUnknown && (isRecovered || quorum?.lacksRecords === false))) {
+        dueMs = nodeClock.monotonicMs() + announceMs.usual
+        // It is not awaited, so that a silent host does not delay the next call to the others.
+        const addresses = missing.map(([, address]) => address)
+        this.#tasks.spawn('greeting', each => greet({ peers, clock: nodeClock }, addresses, each))
+      }
+      await nodeClock.sleep(announceMs.unknown, signal)
     }
   }
 }

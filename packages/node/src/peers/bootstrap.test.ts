@@ -1,8 +1,9 @@
 // Explores every order in which the voters of a new cluster can query each other or lose a disk.
 
 import { NetworkError, silentLogger } from '@klamm/base/env'
+import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
-import { type BootstrapOptions, bootstrapWithVoters, nextStep } from './bootstrap.ts'
+import { type BootstrapOptions, bootstrapWithVoters, listening, nextStep } from './bootstrap.ts'
 import type { BootstrapState, Greeting } from './handshake.ts'
 
 interface Voter {
@@ -98,30 +99,61 @@ test.each([
   },
 )
 
+test.each([
+  [1_400, 'join'],
+  [1_600, 'start'],
+])('a voter that hears of a recovery after %i ms decides to %s', async (afterMs, expected) => {
+  const clock = new TestClock()
+  const startMs = clock.monotonicMs()
+  const end = bootstrapWithVoters('empty', {
+    others: [2],
+    network: {
+      standing: 'empty',
+      onIncomingPeer: undefined,
+      fetchBootstrapState: async () => 'waiting',
+    },
+    isRecovered: () => clock.monotonicMs() - startMs >= afterMs,
+    persistWaiting: async () => {},
+    clock,
+    log: silentLogger,
+    signal: new AbortController().signal,
+  })
+  for (let ms = 0; ms < 2_000; ms += 10) {
+    clock.advance(10)
+    await new Promise(resolve => setImmediate(resolve))
+  }
+  expect(await end).toBe(expected)
+})
+
 test('voters bootstrap without a retry delay, even though finished ones stop listening', async () => {
-  const listening = new Map<number, BootstrapOptions['network']>()
+  const networks = new Map<number, BootstrapOptions['network']>()
   const meet = async (brokerId: number): Promise<string> => {
     const network: BootstrapOptions['network'] = {
       standing: 'empty',
       onIncomingPeer: undefined,
       async fetchBootstrapState(id) {
-        const other = listening.get(id)
+        const other = networks.get(id)
         if (other === undefined) throw new NetworkError('refused', 'nobody listens')
         other.onIncomingPeer?.({ brokerId, standing: network.standing } as Greeting)
         return other.standing
       },
     }
-    listening.set(brokerId, network)
+    networks.set(brokerId, network)
     const end = await bootstrapWithVoters('empty', {
       others: [1, 2, 3].filter(id => id !== brokerId),
       network,
       persistWaiting: () => new Promise(resolve => setImmediate(resolve)),
-      // Timers never fire, so the test hangs if a voter has to wait for one.
-      clock: { setTimer: () => ({ cancel() {} }) },
+      // No other timer fires, so the test hangs if a voter has to wait for one.
+      clock: {
+        setTimer(ms, fire) {
+          if (ms === listening.stepMs) setImmediate(fire)
+          return { cancel() {} }
+        },
+      },
       log: silentLogger,
       signal: new AbortController().signal,
     })
-    listening.delete(brokerId)
+    networks.delete(brokerId)
     return end
   }
   expect(await Promise.all([1, 2, 3].map(meet))).toEqual(['start', 'start', 'start'])

@@ -5,8 +5,11 @@
 // - `started`, in which it runs Raft.
 // No voter starts until all voters have stored `waiting`. So an `empty` voter that sees a `started`
 // voter must have lost its disk. It joins as a new replica, and votes again once it has caught up.
+//
+// A broker that is not among the voters may have the cluster's only copy. The voters cannot ask it,
+// so it calls them, and each stays `empty` long enough to get that call (JOIN-7).
 
-import { type Clock, type Logger, NetworkError, Notifier } from '@klamm/base/env'
+import { addressText, type Clock, type Logger, NetworkError, Notifier } from '@klamm/base/env'
 import type { BootstrapState } from './handshake.ts'
 import type { PeerHosts } from './peer-hosts.ts'
 
@@ -15,6 +18,11 @@ import type { PeerHosts } from './peer-hosts.ts'
  * maximum.
  */
 const pauseMs = { first: 50, more: 5, most: 300 }
+/**
+ * An empty voter listens for 1.5 s for a broker that `voters` does not list. It counts steps, so
+ * that a pause of its own process does not use that time up.
+ */
+export const listening = { steps: 6, stepMs: 250 }
 /** The number of polling rounds between log lines that list the voters that have not responded. */
 const logEveryRounds = 30
 
@@ -84,19 +92,33 @@ export async function bootstrapWithVoters(
   const seen = new Map<number, BootstrapState | undefined>(others.map(id => [id, undefined]))
   const news = new Notifier(clock)
   let own = first
+  let stepsLeft = listening.steps
+  let objection: string | undefined
+  let hasWarned = false
   const step = (): Step => {
     if (own === 'empty' && meeting.isRecovered?.()) return 'join'
     const next = nextStep(own, [...seen.values()])
-    return next === 'note' && meeting.mayBootstrap === false ? 'ask' : next
+    const mustWait = stepsLeft > 0 || objection !== undefined || meeting.mayBootstrap === false
+    return next === 'note' && mustWait ? 'ask' : next
   }
-  network.onIncomingPeer = ({ brokerId, standing }) => {
+  network.onIncomingPeer = ({ brokerId, standing, address, hasRecords }) => {
     if (seen.has(brokerId)) seen.set(brokerId, standing)
+    else if (hasRecords) objection = objectionText(brokerId, addressText(address))
     if (step() !== 'ask') news.notify()
   }
+  const onStep = (): void => {
+    if (--stepsLeft > 0) timer = clock.setTimer(listening.stepMs, onStep)
+    else news.notify()
+  }
+  let timer = clock.setTimer(listening.stepMs, onStep)
   try {
     for (let round = 0; ; round++) {
       const missing = await pollAll(meeting, seen)
       if (step() === 'ask') {
+        if (objection && !hasWarned && nextStep(own, [...seen.values()]) === 'note') {
+          log.warn(objection)
+          hasWarned = true
+        }
         if (round % logEveryRounds === 0) {
           log.info('waiting for all voters before bootstrapping the new cluster', { missing })
         }
@@ -111,8 +133,17 @@ export async function bootstrapWithVoters(
       }
     }
   } finally {
+    timer.cancel()
     network.onIncomingPeer = undefined
   }
+}
+
+function objectionText(brokerId: number, address: string): string {
+  return (
+    `no new cluster is formed, because broker ${brokerId} at ${address} has the data of the ` +
+    'existing one: start a voter that has its disk, or if all are lost, run ' +
+    `"klamm recover -b ${address}". To start afresh, stop that broker, and restart the voters`
+  )
 }
 
 /**

@@ -65,6 +65,8 @@ export interface Greeting extends GenerationClaim {
   readonly isUnlisted?: boolean | undefined
   /** From a caller that has not registered since its start. */
   readonly lastRun?: LastRun | undefined
+  /** Set if `voters` does not list the sender, and it has records, so the cluster is not new. */
+  readonly hasRecords?: boolean | undefined
   /** In a reply after which the connection ends. */
   readonly refusal?: Refusal | undefined
 }
@@ -78,7 +80,7 @@ export function greetingFrame({ address, isClient, ...who }: Greeting): Uint8Arr
 /** Decodes the JSON of a handshake message. Throws DecodeError if it is invalid. */
 export function readGreeting(value: unknown): Greeting {
   const { klamm, clusterId, brokerId, host, port, standing, lineage, isFenced } = Object(value)
-  const { run, servingAt, isUnlisted, lastRun, refusal } = Object(value)
+  const { run, servingAt, isUnlisted, lastRun, refusal, hasRecords } = Object(value)
   if (klamm === privateFormat) throw new DecodeError(privateReason)
   // No schema library: it would be the only use of one in a broker's thread, and take 2 MB.
   const isValid =
@@ -105,6 +107,7 @@ export function readGreeting(value: unknown): Greeting {
     ...(lastRun && {
       lastRun: { brokerEpoch: lastRun.brokerEpoch, isStopped: lastRun.isStopped === true },
     }),
+    ...(hasRecords === true && { hasRecords }),
     ...(refusal && { refusal }),
     ...(servingAt && { servingAt: { ...address, host: servingAt.host, port: servingAt.port } }),
   }

@@ -509,8 +509,10 @@ export class PeerHosts implements Network {
   }
 
   #ownGreeting(more: Partial<Greeting>): Uint8Array {
-    const { clusterId, brokerId, fence, advertised: address } = this.#options
-    const { standing } = this
-    return greetingFrame({ clusterId, brokerId, address, standing, ...more, ...fence?.claim })
+    const { clusterId, brokerId, fence, contacts, advertised: address } = this.#options
+    const mayObject = !more.isClient && contacts.size > 0 && !contacts.has(brokerId)
+    const hasRecords = (mayObject && this.#quorum?.lacksRecords === false) || undefined
+    const own = { clusterId, brokerId, address, standing: this.standing, hasRecords }
+    return greetingFrame({ ...own, ...more, ...fence?.claim })
   }
 }
