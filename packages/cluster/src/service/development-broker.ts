@@ -2,10 +2,11 @@
 // is deleted.
 
 import { closeSync, existsSync, fstatSync, openSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { backgroundClock } from '@klamm/base/clock'
 import { ConfigError, type Timer } from '@klamm/base/env'
 import { misnamedVariables } from '@klamm/node/settings/broker-environment'
+import { isOnContainersLayer } from './container.ts'
 import { defaultLog, writeDevelopmentLog } from './default-log.ts'
 import {
   createIgnored,
@@ -28,6 +29,12 @@ export async function startInDevelopment(): Promise<ServiceBroker> {
   checkAllowed()
   const log = defaultLog(writeDevelopmentLog)
   const dataDirectory = findDevelopmentDirectory(process.cwd(), text => log.warn(text))
+  const folder = existsSync(dataDirectory) ? dataDirectory : dirname(dataDirectory)
+  if (!process.env.NODE_ENV && isOnContainersLayer(folder)) {
+    throw inProduction(
+      `this process is a container's command, and ${dataDirectory} is on the container's own layer`,
+    )
+  }
   createIgnored(dataDirectory)
   const doubt = developmentDoubt(process.env)
   if (doubt !== undefined)
@@ -56,20 +63,29 @@ export async function startInDevelopment(): Promise<ServiceBroker> {
   return broker
 }
 
-function checkAllowed(): void {
-  const advice =
+function storageAdvice(): string {
+  return (
     'Set KLAMM_BROKER_DATA_DIRECTORY to a directory that outlasts deploys, or KLAMM_BROKER_JOIN ' +
     'and KLAMM_BROKER_PEERS_SECRET to use the instances that store them, or call startBroker ' +
     [`first${turborepoHint(process.env)}`, ...misnamedVariables(process.env)].join('; ')
-  if (processDefaults().forbidsDevelopmentDirectory)
-    throw new ConfigError(`jobs cannot be stored: allowDevelopmentDirectory is false. ${advice}`)
-  const sign = productionSign(process.env)
-  if (sign !== undefined) {
+  )
+}
+
+function inProduction(sign: string): ConfigError {
+  return new ConfigError(
+    `Klamm does not choose where to store jobs in production (${sign}). ${storageAdvice()}. For ` +
+      'development, set NODE_ENV=development',
+  )
+}
+
+function checkAllowed(): void {
+  if (processDefaults().forbidsDevelopmentDirectory) {
     throw new ConfigError(
-      `Klamm does not choose where to store jobs in production (${sign}). ${advice}. For ` +
-        'development, set NODE_ENV=development',
+      `jobs cannot be stored: allowDevelopmentDirectory is false. ${storageAdvice()}`,
     )
   }
+  const sign = productionSign(process.env)
+  if (sign !== undefined) throw inProduction(sign)
   const problem = emptyDirectoryProblem(process.env)
   if (problem) throw new ConfigError(problem)
   if (isInTestRunner() || isTest(process.env)) {
