@@ -313,7 +313,13 @@ class Run {
     await this.#until('klamm recover does not end', () => told !== undefined)
     const isRefused = /stop broker \d+,.*restore the backup/.test(`${told}`)
     demand('REC-9', isRefused, () => `a recovery from a standby ends with: ${told}`)
+    const { process } = fleet.instances.get(standby) ?? {}
+    this.#mountPoint = new SimObjectStore(this.#world.scheduler, this.#world.random('no points'))
     for (const _ of lost) fleet.add()
+    await this.#runFor(3 * leaseMs)
+    const hasStayed = fleet.instances.get(standby)?.process === process
+    demand('LEASE-6', hasStayed, () => 'the last member gives way to a backup without a point')
+    this.#mountPoint = undefined
     await this.#until('nothing is restored', () => this.takeOversMs.length > 0)
     old.acked.length = 0
     await this.#checkServes(old, saved)

@@ -21,6 +21,7 @@ import {
   logRestored,
   progressLog,
 } from '../restore/continued-point.ts'
+import { RestoreError } from '../restore/core/choice.ts'
 import { restore } from '../restore/restore.ts'
 import { eraseStorage, storedIdentity } from '../storage/meta-store.ts'
 import { type ClusterLeaseOptions, newInstance } from './cluster-lease.ts'
@@ -61,6 +62,16 @@ export class ClusterRestore implements AsyncDisposable {
   /** A broker without the store would lead partitions, and refuse their clients. */
   obstacleToJoining(signal: AbortSignal): Promise<string | undefined> {
     return readClaim(this.#options.store, signal).then(() => undefined, waitingForStore)
+  }
+
+  /** Whether the backup is known to have a point. A store that fails has none for now. */
+  async isRestorable(signal: AbortSignal): Promise<boolean> {
+    try {
+      return (await this.#newest(signal)).point !== undefined
+    } catch (error) {
+      if (error instanceof ObjectStoreError || error instanceof RestoreError) return false
+      throw error
+    }
   }
 
   /** Rejects with ConfigError, RestoreError or ObjectStoreError if waiting cannot help. */

@@ -4,6 +4,7 @@
 import type { Random } from '@klamm/base'
 import { addressText, type Logger } from '@klamm/base/env'
 import type { Broker } from '@klamm/broker'
+import type { ClusterRestore } from '@klamm/broker/lease'
 import type { Lineage } from '../directory/generation.ts'
 import { isLater } from '../peers/fence.ts'
 import { greet } from '../peers/fence-watch.ts'
@@ -27,6 +28,7 @@ export interface PeerDiscoveryOptions extends SurveyEnv {
   readonly random: Random
   readonly log: Logger
   /** See `MembershipOptions`. */
+  readonly restore?: Pick<ClusterRestore, 'isRestorable'> | undefined
   readonly startOver?: (() => void) | undefined
 }
 
@@ -141,14 +143,21 @@ export class PeerDiscovery {
     if (wasAlone && this.warning !== undefined) log.error(this.warning)
     // The greeting fences the earlier of two generations, and stops the later of two with one id.
     await greet(this.#options, rivals, signal)
-    this.#giveWay(seen)
+    await this.#giveWay(seen, signal)
   }
 
-  /** A member that the cluster cannot continue from must not prevent a restore (LEASE-6). */
-  #giveWay(seen: readonly Seen[]): void {
-    const { quorum, startOver, log } = this.#options
-    if (startOver === undefined || quorum.noController === undefined) return
-    if (!areVotersReplaced(quorum.voterIds.length, seen) || !quorum.isDispensable) return
+  /**
+   * A member that the cluster cannot continue from must not prevent a restore (LEASE-6). Without a
+   * point it stays, or the others would found an empty cluster while the voters' disks may return.
+   */
+  async #giveWay(seen: readonly Seen[], signal: AbortSignal): Promise<void> {
+    const { quorum, restore, startOver, log } = this.#options
+    const isInTheWay = (): boolean =>
+      quorum.noController !== undefined &&
+      areVotersReplaced(quorum.voterIds.length, seen) &&
+      quorum.isDispensable
+    if (startOver === undefined || !isInTheWay()) return
+    if (!(await restore?.isRestorable(signal)) || !isInTheWay()) return
     log.warn(
       'empty instances have replaced the voters, and this broker has no complete copy: it starts ' +
         'again with an empty data directory, so that the backup can be restored',
