@@ -18,7 +18,7 @@ export const healthCodes = {
   'loss-of-quorum': ['no_controller'],
   'lost-partitions': ['lost_partitions', 'recovery_gap'],
   'too-few-replicas': ['too_few_replicas'],
-  'full-disk': ['disk_full', 'disk_low', 'disk_filling', 'queue_kept_results'],
+  'full-disk': ['disk_full', 'disk_low', 'disk_filling', 'queue_kept_results', 'standby_replicas'],
   'wrong-clock': ['wrong_clock'],
   'slow-broker': ['slow_broker'],
   'stale-backup': ['backup_stale'],

@@ -3,6 +3,7 @@
 
 export { isHostMatching } from './acls/hosts.ts'
 export { superUsersIn } from './acls/super-users.ts'
+export { keptCopyNotices } from './autopilot/kept-copies.ts'
 export { standbyResource } from './autopilot/standby-marks.ts'
 export { AutopilotReadiness, autopilotStatus } from './autopilot/status.ts'
 export {

@@ -2,19 +2,31 @@
 
 import { recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import type { CodedNotice } from '@klamm/protocol/health-codes'
-import type { MetadataImage } from '../metadata/index.ts'
+import { keptCopyNotices, type MetadataImage } from '../metadata/index.ts'
+import type { PartitionManager } from '../partition/partition-manager.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { BrokerOptions } from './broker-options.ts'
+
+interface Sources extends Record<'disk' | 'retentionHolds', Pick<DiskMonitor, 'notices'>> {
+  readonly partitions: Pick<PartitionManager, 'get'>
+}
 
 export function healthNotices(
   { brokerId, notices }: Pick<BrokerOptions, 'brokerId' | 'notices'>,
   image: MetadataImage,
-  { disk, retentionHolds }: Record<'disk' | 'retentionHolds', Pick<DiskMonitor, 'notices'>>,
+  { disk, retentionHolds, partitions }: Sources,
 ): CodedNotice[] {
-  const own = [...(notices?.() ?? []), ...disk.notices, ...retentionHolds.notices].map(each => ({
-    ...each,
-    message: `broker ${brokerId}: ${each.message}`,
-  }))
+  const copies = keptCopyNotices(
+    image,
+    brokerId,
+    (...at) => partitions.get(...at)?.log.sizeBytes ?? 0,
+  )
+  const own = [...(notices?.() ?? []), ...disk.notices, ...retentionHolds.notices, ...copies].map(
+    each => ({
+      ...each,
+      message: `broker ${brokerId}: ${each.message}`,
+    }),
+  )
   const gap = image.configs.of('broker', '').get(recoveryGapConfig)
   if (!gap) return own
   const remedy = 'Restore or repeat what is missing, then run `klamm cluster accept-loss --yes`'

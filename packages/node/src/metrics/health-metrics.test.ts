@@ -40,6 +40,7 @@ const noticeCodes = [
   'disk_filling',
   'subscription_keeps_events',
   'possible_copy',
+  'standby_replicas',
   'certificate_expiring',
   'certificate_invalid',
 ] as const

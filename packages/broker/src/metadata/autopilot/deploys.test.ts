@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { PilotedCluster, windowConfig } from '../testing/piloted-cluster.ts'
+import { keptCopyNotices } from './kept-copies.ts'
 import { standbyResource } from './standby-marks.ts'
 import { AutopilotReadiness, autopilotStatus } from './status.ts'
 
@@ -118,6 +119,22 @@ test('two hours after its copy, a broker that restarts does not wait for another
   cluster.up([7])
   cluster.run(5_000)
   expect(reasonsOf(cluster, [7])).toEqual([copying])
+})
+
+test('health names the copies that have stayed for two hours, until its advice is followed', () => {
+  const cluster = clusterOf(3, { [windowConfig]: undefined })
+  const told = (id: number) =>
+    keptCopyNotices(cluster.image, id, () => 2 ** 20).map(({ message }) => message)
+  cluster.up([4])
+  cluster.run(20_000)
+  expect(told(4)).toEqual([])
+  cluster.nowMs = cluster.plan().wakeMs ?? 0
+  cluster.run(1_000)
+  expect(told(1)).toEqual([])
+  expect(told(4)).toEqual([expect.stringMatching(/take 4 MiB.*deploy\.window\.ms=MS/)])
+  cluster.alter('broker', '', { [windowConfig]: '3600000' })
+  cluster.run(20_000)
+  expect([told(4), countsOf(cluster)]).toEqual([[], [3, 1, 1]])
 })
 
 test('a broker is not ready before its metadata shows that it serves', () => {
