@@ -7,7 +7,7 @@ import { isAbsolute } from 'node:path'
 /** What statfs reports for overlayfs, on which Docker, Podman and containerd keep their layers. */
 const overlayType = 0x794c7630
 
-/** Command lines that only start one program: an init, a package's script, or Docker's shell form. */
+/** Commands that only start one program: an init, a package's script, or Docker's shell form. */
 const launchers = [
   /^(\S*\/)?(docker-init|dumb-init|tini|catatonit|podman-init)\b/,
   /^((\S*\/)?node )?(\S*\/)?(npm|npx|pnpm|yarn)(\.c?js)? /,

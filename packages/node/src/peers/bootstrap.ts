@@ -5,9 +5,6 @@
 // - `started`, in which it runs Raft.
 // No voter starts until all voters have stored `waiting`. So an `empty` voter that sees a `started`
 // voter must have lost its disk. It joins as a new replica, and votes again once it has caught up.
-//
-// A broker that is not among the voters may have the cluster's only copy. The voters cannot ask it,
-// so it calls them, and each stays `empty` long enough to get that call (JOIN-7).
 
 import { addressText, type Clock, type Logger, NetworkError, Notifier } from '@klamm/base/env'
 import type { BootstrapState } from './handshake.ts'
@@ -19,8 +16,9 @@ import type { PeerHosts } from './peer-hosts.ts'
  */
 const pauseMs = { first: 50, more: 5, most: 300 }
 /**
- * An empty voter listens for 1.5 s for a broker that `voters` does not list. It counts steps, so
- * that a pause of its own process does not use that time up.
+ * A broker that `voters` does not list may have the cluster's only copy. The voters cannot ask it,
+ * so it calls them, and each stays `empty` for 1.5 s to get that call (JOIN-7). A voter counts
+ * steps, so that a pause of its own process does not use that time up.
  */
 export const listening = { steps: 6, stepMs: 250 }
 /** The number of polling rounds between log lines that list the voters that have not responded. */
