@@ -163,7 +163,7 @@ const nodeImporters: readonly Permission[] = [
   {
     files: [
       'packages/cluster/src/{members,directory/*,service/start-broker}.ts',
-      'packages/cluster/src/service/{development-*,directory-checks,replace-unused}.ts',
+      'packages/cluster/src/service/{container,development-*,directory-checks,replace-unused}.ts',
       'packages/node/src/directory/*.ts',
     ],
     why: 'data directories',
