@@ -326,7 +326,7 @@ tests:
         eval_time: 6m
         exp_samples: [{ labels: "{}", value: 2 }]
 
-  - name: an application that does not start needs attention, and a recent upgrade does not
+  - name: an application that does not start needs attention, and a recent upgrade or standby replicas do not
     interval: 1m
     input_series:
       - {
@@ -335,6 +335,10 @@ tests:
         }
       - {
           series: 'klamm_health_reasons{job="a",code="upgrade_unfinished",kind="warning"}',
+          values: 1x7,
+        }
+      - {
+          series: 'klamm_health_reasons{job="a",code="standby_replicas",kind="warning"}',
           values: 1x7,
         }
     promql_expr_test:

@@ -36,11 +36,12 @@ groups:
           summary: "The cluster in {{ $labels.job }} is degraded ({{ $labels.code }}): `klamm cluster health` has the details"
           runbook: docs/operate/runbook.md#{{ $labels.runbook }}
 
-      # An upgrade may stay unfinished for a week, so that it can be rolled back.
+      # An upgrade may stay unfinished for a week, so that it can be rolled back. Standby replicas
+      # are normal with more than three instances, and KlammDiskFilling watches their disks.
       - alert: KlammNeedsAttention
         expr: >-
           max by (job, code, runbook) (
-            klamm_health_reasons{kind="warning", code!="upgrade_unfinished"}
+            klamm_health_reasons{kind="warning", code!~"upgrade_unfinished|standby_replicas"}
             or klamm_health_reasons{code="application_not_started"}
             or (klamm_health_reasons{code="upgrade_unfinished"} and on (job, code) klamm_health_reasons offset 7d)
           )
