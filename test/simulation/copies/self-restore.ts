@@ -303,16 +303,21 @@ class Run {
       text => !/stop th\w+ instance/.test(`${text}`) || text?.includes('klamm recover'),
     )
     demand('LEASE-6', wrong.length === 0, () => `the advice is: ${wrong}`)
-    let told: string | undefined
-    const recovered = old.kafka.admin().recoverQuorum({ confirm: true })
-    void recovered
-      .then(() => 'it is recovered', String)
-      .then(text => {
-        told = text
-      })
-    await this.#until('klamm recover does not end', () => told !== undefined)
-    const isRefused = /stop broker \d+,.*restore the backup/.test(`${told}`)
-    demand('REC-9', isRefused, () => `a recovery from a standby ends with: ${told}`)
+    const admin = old.kafka.admin()
+    for (const call of [
+      () => admin.describeRecovery(),
+      () => admin.recoverQuorum({ confirm: true }),
+    ]) {
+      let told: string | undefined
+      void call()
+        .then(() => 'success', String)
+        .then(text => {
+          told = text
+        })
+      await this.#until('klamm recover does not end', () => told !== undefined)
+      const isRefused = /stop broker \d+,.*restore the backup/.test(`${told}`)
+      demand('REC-9', isRefused, () => `a recovery from a standby ends with: ${told}`)
+    }
     const { process } = fleet.instances.get(standby) ?? {}
     this.#mountPoint = new SimObjectStore(this.#world.scheduler, this.#world.random('no points'))
     for (const _ of lost) fleet.add()

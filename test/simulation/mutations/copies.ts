@@ -3,6 +3,7 @@
 import { DiskMark } from '../../../packages/broker/src/backup/disk-mark.ts'
 import { NumberedObjects } from '../../../packages/broker/src/backup/numbered-objects.ts'
 import { WriterClaim } from '../../../packages/broker/src/backup/writer-claim.ts'
+import { LiveRecovery } from '../../../packages/broker/src/disaster/live-recovery.ts'
 import { ClusterLease } from '../../../packages/broker/src/lease/cluster-lease.ts'
 import { ClusterRestore } from '../../../packages/broker/src/lease/cluster-restore.ts'
 import { Lease } from '../../../packages/broker/src/lease/lease.ts'
@@ -83,6 +84,18 @@ export const copyMutations: readonly Mutation[] = [
     what: 'brokers without a complete copy keep the backup from being restored again',
     apply: () => getter(Quorum.prototype, 'isDispensable', () => () => false),
     hunt: huntAfter('interrupted', 'LEASE-6'),
+  },
+  {
+    name: 'cluster-is-recovered-from-standby',
+    what: 'a standby passes for a broker with records, and its recovery is offered',
+    apply: () =>
+      method(LiveRecovery.prototype, 'plan', original => {
+        return async function (signal) {
+          const plan = await original.call(this, signal)
+          return typeof plan === 'string' ? plan : { ...plan, planId: 'any' }
+        }
+      }),
+    hunt: huntAfter('standby', 'REC-9'),
   },
   {
     name: 'cluster-leases-mount-point',
