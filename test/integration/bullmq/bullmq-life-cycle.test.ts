@@ -53,8 +53,20 @@ test('a queue is refused for a second Redis database, in any process', async () 
   tenant.worker('mail', async () => {}, { runRetryDelay: 20 })
   await expect.poll(() => tenant.errors[0]?.message).toMatch(problem)
   await other.queue('mail', { prefix: 'other' }).add('job', 0)
-  for (const same of [{}, { options: { host: 'alias', db: 1 } }])
+  for (const same of [{}, { db: 1 }, { options: { host: 'redis', port: 6379, db: 1 } }])
     expect(await on(same).queue('mail').getWaitingCount()).toBe(1)
+  for (const server of [{ host: 'second' }, { host: 'redis', port: 6380 }]) {
+    await expect(
+      on({ ...server, db: 1 })
+        .queue('mail')
+        .add('job', 0),
+    ).rejects.toThrow(
+      /belongs to Redis database 1 of redis:6379, but .* option prefix.* pass connection: \{\}/,
+    )
+  }
+  await on({ db: 0 }).queue('push').add('job', 0)
+  await on({ host: 'a' }).queue('push').add('job', 0)
+  await expect(on({ host: 'b' }).queue('push').add('job', 0)).rejects.toThrow('0 of a:6379')
   expect(Object.keys(await mail.getBackend().getQueueMeta()).join()).not.toContain('klamm')
 
   const backend = klammBackend(cluster.client())

@@ -25,7 +25,12 @@ import type { Polls } from '../queue/store/polls.ts'
 import { Lanes } from './lanes.ts'
 import { klammNameOf } from './names.ts'
 import { Presence } from './presence.ts'
-import { checkSameDatabase, fieldOf, type RedisDatabase, storedDatabase } from './redis-database.ts'
+import {
+  checkSameDatabase,
+  missingFields,
+  type RedisDatabase,
+  storedDatabase,
+} from './redis-database.ts'
 
 export interface LinkOptions {
   readonly qualifiedName: string
@@ -259,8 +264,9 @@ export class Link {
     }
     let stored = await read()
     if (!database?.isNamed) return
-    if (stored === undefined) {
-      await lanes.run({ do: 'setMeta', fields: [fieldOf(database)] }).catch((error: unknown) => {
+    const fields = missingFields(stored, database)
+    if (fields.length > 0) {
+      await lanes.run({ do: 'setMeta', fields }).catch((error: unknown) => {
         // A user who may only read the queue.
         if (!isDenied(error)) throw error
       })

@@ -5,17 +5,19 @@ import { invalid } from '../errors.ts'
 
 export interface RedisDatabase {
   readonly db: number
-  /** Only compared within a process, because others may reach one server under another name. */
+  /** `host:port`, or the path of a socket. Two names of one server count as two servers. */
   readonly server: string | undefined
   /** False for an empty `connection`, as in a program that has left Redis. */
   readonly isNamed: boolean
 }
 
 /**
- * A stored format: the name of a field of the queue's meta, followed by the database's number.
- * Fields keep their order, so of two that are set concurrently the first one counts.
+ * A stored format: the names of fields of the queue's meta, followed by the database's number, and
+ * by `NUMBER.SERVER`. Fields keep their order, so of two concurrent ones the first counts.
  */
-const fieldPrefix = 'klamm.redisDb.'
+const prefixes = { db: 'klamm.redisDb.', server: 'klamm.redisServer.' }
+
+type Field = readonly [name: string, value: string]
 
 /** `connection` has options, or is a client of ioredis or node-redis. */
 export function databaseOf(connection: unknown): RedisDatabase | undefined {
@@ -41,23 +43,30 @@ export function checkSameDatabase(queue: string, first: RedisDatabase, next: Red
   throw invalid(
     `the BullMQ queue ${queue} belongs to Redis ${used}, but this connection names ${wanted}. ` +
       'Klamm has no databases, so both would share their jobs. If they are different queues, ' +
-      'give each its own option prefix; otherwise pass the same connection',
+      'give each its own option prefix. If they are the same, or the server has a new address, ' +
+      'pass connection: {}, because Klamm does not connect to Redis',
   )
 }
 
-export function fieldOf({ db }: RedisDatabase): readonly [string, string] {
-  return [`${fieldPrefix}${db}`, '']
+/** The fields that claim a queue for `database`, as far as `stored` leaves that open. */
+export function missingFields(stored: RedisDatabase | undefined, database: RedisDatabase): Field[] {
+  const { db, server } = database
+  const names = stored === undefined ? [`${prefixes.db}${db}`] : []
+  // A connection that is about to be refused must leave nothing behind.
+  if (server !== undefined && stored?.server === undefined && (stored?.db ?? db) === db)
+    names.push(`${prefixes.server}${db}.${server}`)
+  return names.map(name => [name, ''])
 }
 
-export function isDatabaseField([name]: readonly [string, string]): boolean {
-  return name.startsWith(fieldPrefix)
+export function isDatabaseField([name]: Field): boolean {
+  return Object.values(prefixes).some(prefix => name.startsWith(prefix))
 }
 
 /** The database to which a queue with these meta fields belongs, if any. */
-export function storedDatabase(
-  fields: readonly (readonly [string, string])[],
-): RedisDatabase | undefined {
-  const name = fields.find(isDatabaseField)?.[0]
-  if (name === undefined) return undefined
-  return { db: Number(name.slice(fieldPrefix.length)), server: undefined, isNamed: true }
+export function storedDatabase(fields: readonly Field[]): RedisDatabase | undefined {
+  const after = (prefix: string): string | undefined =>
+    fields.find(([name]) => name.startsWith(prefix))?.[0].slice(prefix.length)
+  const db = after(prefixes.db)
+  if (db === undefined) return undefined
+  return { db: Number(db), server: after(`${prefixes.server}${db}.`), isNamed: true }
 }
