@@ -1,6 +1,7 @@
 // Subscriptions to logs that are tiered, restored, compacted or truncated.
 
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { subscriptionLimits } from '../../../packages/broker/src/jobs/rules/subscribing.ts'
 import { restored } from '../tier/restored.ts'
 import { startSite, topic } from '../tier/site.ts'
 import { startSubscriber } from './subscriber.ts'
@@ -26,6 +27,33 @@ test('it reads the tiered records, and goes on in a restored cluster', async () 
   const second = await copy.settle(startSubscriber(copy.kafka, options))
   await copy.sleep(3_000)
   expect(second.jobs.map(({ id }) => id).sort()).toEqual(['history-0-150', 'history-0-151'])
+})
+
+test('the default retention of the tier waits for it while it is away', async () => {
+  const { readAhead } = subscriptionLimits
+  subscriptionLimits.readAhead = { ...readAhead, jobs: 3 }
+  onTestFinished(() => void Object.assign(subscriptionLimits, { readAhead }))
+  const site = await startSite()
+  const first = await site.settle(startSubscriber(site.kafka, options))
+  await site.send(range(0, 30).map(String))
+  await site.until(() => first.jobs.length === 30)
+  await site.settle(first.worker.close())
+  await site.send(range(30, 150).map(String))
+  await site.offloaded()
+  for (const node of site.world.nodes) node.setWallOffset(8 * 86_400_000)
+  await site.sleep(30_000)
+  const { startOffset, log } = site.leader()
+  expect(startOffset).toBeGreaterThanOrEqual(30)
+  expect(startOffset).toBeLessThan(40)
+  expect(log.logStartOffset).toBe(150)
+  const notices = site.cluster.running.flatMap(each => each.report().notices)
+  expect(notices.map(({ message }) => message).join()).toMatch(
+    /history:billing keeps .* and 11\d records in the object store/,
+  )
+  const second = await site.settle(startSubscriber(site.kafka, options))
+  await site.until(() => site.leader().startOffset === 150)
+  await site.sleep(3_000)
+  expect(sorted(second.seen())).toEqual(range(30, 150))
 })
 
 test('it passes the gaps of a compacted topic', async () => {

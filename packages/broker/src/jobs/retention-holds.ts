@@ -13,10 +13,19 @@ import { isStore } from './erasure/queue-topics.ts'
 /** By queue. Undefined if one of them has not responded. */
 type Positions = ReadonlyMap<string, SubscriptionSummary> | undefined
 
+interface Hold {
+  readonly queue: string
+  /** On this broker's disk. */
+  readonly bytes: number
+  /** The number of offsets that are only in the object store. */
+  readonly tiered: number
+  readonly isPassedOver: boolean
+}
+
 interface Held {
   /** The records before this offset have expired. */
   readonly expiredBefore: number
-  readonly holds: readonly { queue: string; bytes: number; isPassedOver: boolean }[]
+  readonly holds: readonly Hold[]
 }
 
 /** The partitions of a topic share a response for this long, and a failure for longer. */
@@ -43,7 +52,7 @@ export class RetentionHolds {
     const { topicName, topicId, partitionIndex, log } = partition
     const positions = await this.#positionsIn(topicName, signal)
     if (positions === undefined || partition.leader === undefined) return 0
-    const holds: Held['holds'][number][] = []
+    const holds: Hold[] = []
     let first = expiredBefore
     for (const [queue, own] of positions) {
       // It will read a topic that was created again, and a new partition, from the start.
@@ -53,7 +62,8 @@ export class RetentionHolds {
       if (offset >= expiredBefore) continue
       const before = offset > log.logStartOffset ? log.bytesBefore(offset) : 0
       const isPassedOver = offsetIn(own.offsets) >= expiredBefore
-      holds.push({ queue, bytes: log.sizeBytes - before, isPassedOver })
+      const tiered = Math.max(0, log.logStartOffset - Math.max(offset, partition.startOffset))
+      holds.push({ queue, bytes: log.sizeBytes - before, tiered, isPassedOver })
       first = Math.min(first, offset)
     }
     this.#forgetEnded()
@@ -65,22 +75,27 @@ export class RetentionHolds {
   /** As of the last check of the retention. */
   get notices(): CodedNotice[] {
     this.#forgetEnded()
-    const byQueue = new Map<string, { topic: string; bytes: number; isPassedOver: boolean }>()
+    const byQueue = new Map<
+      string,
+      { topic: string; bytes: number; tiered: number; isPassedOver: boolean }
+    >()
     for (const [{ topicName: topic }, { holds }] of this.#held) {
-      for (const { queue, bytes, isPassedOver } of holds) {
-        const sum = byQueue.get(queue) ?? { topic, bytes: 0, isPassedOver }
+      for (const { queue, bytes, tiered, isPassedOver } of holds) {
+        const sum = byQueue.get(queue) ?? { topic, bytes: 0, tiered: 0, isPassedOver }
         sum.bytes += bytes
+        sum.tiered += tiered
         sum.isPassedOver &&= isPassedOver
         byQueue.set(queue, sum)
       }
     }
-    return [...byQueue].map(([queue, { topic, bytes, isPassedOver }]) => {
+    return [...byQueue].map(([queue, { topic, bytes, tiered, isPassedOver }]) => {
       const [which, remedy] = isPassedOver
         ? ['passed over', 'deliver or drop them with klamm subscription passed-over']
         : ['not read', 'run its workers, delete the subscription']
       const kept = `${Math.ceil(bytes / 2 ** 20)} MiB of the topic ${topic}`
+      const inTier = tiered > 0 ? ` and ${tiered} records in the object store` : ''
       const message =
-        `subscription ${queue} keeps ${kept} on this broker, because it has ${which} events that are older than the default retention. ` +
+        `subscription ${queue} keeps ${kept} on this broker${inTier}, because it has ${which} events that are older than the default retention. ` +
         `To free the space, ${remedy}, or give up the events with klamm config set topic ${topic} retention.ms=MS`
       return { code: 'subscription_keeps_events', message, isDegrading: false }
     })
