@@ -443,3 +443,21 @@ test(
     expect(await (await deploy(site, options)).mail.getSettings()).toMatchObject(options)
   }),
 )
+
+test(
+  'a definition starts no worker that would exceed its concurrency, but still adds jobs',
+  onSite(async site => {
+    await deploy(site, { concurrency: 2, partitions: 2 })
+    const grown = { concurrency: 4, partitions: 4 }
+    expect(await (await deploy(site, grown)).mail.getSettings()).toMatchObject(grown)
+    const { mail } = await deploy(site, { concurrency: 2, attempts: 7 })
+    const job = await mail.add('send')
+    expect(await mail.getSettings()).toMatchObject({ ...grown, attempts: 7 })
+    await expect(mail.worker(handlers)).rejects.toThrow(
+      /concurrency of 2 cannot be divided among 4 partitions.*klamm queue alter --concurrency/,
+    )
+    await (await site.operator()).overrideSettings({ concurrency: 4 })
+    await (await deploy(site, { concurrency: 2 })).mail.worker(handlers)
+    await job.waitUntilFinished()
+  }),
+)

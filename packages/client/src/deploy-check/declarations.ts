@@ -5,7 +5,7 @@ import type { QueueCode } from '../define/deploy-link.ts'
 import { storedText } from '../define/stored-values.ts'
 import { schedulerDefinitionOf } from '../queue/adding/schedulers.ts'
 import { asError } from '../queue/errors/thrown.ts'
-import { type Problems, withoutConflicts } from '../queue/setup/conflicts.ts'
+import { type Problems, withoutConflicts, workerRefusal } from '../queue/setup/conflicts.ts'
 import { declare, isSame, wantedValue } from '../queue/setup/core/settings-rule.ts'
 import { valueInEffect, valuesOf } from '../queue/setup/setting-values.ts'
 import { stateOf } from '../queue/setup/settings-record.ts'
@@ -73,7 +73,8 @@ function* settingChanges(
   const options = withoutConflicts(context, { states, configs }, asked, problems)
   for (const [name, problem] of Object.entries(problems)) {
     // Without the order, a queue with state does not open, and another one rejects jobs with keys.
-    const outcome = name === 'ordered' && asked.ordered ? 'failed' : 'note'
+    const stopsWorkers = name === 'concurrency' && workerRefusal({ states, configs }, problems)
+    const outcome = (name === 'ordered' && asked.ordered) || stopsWorkers ? 'failed' : 'note'
     yield [outcome, `${name} could not be applied: ${problem}`]
   }
   const now = Number.MAX_SAFE_INTEGER

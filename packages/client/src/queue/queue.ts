@@ -696,7 +696,9 @@ export class Queue<
 
   /** @private A definition calls it before it starts a worker. */
   async [beforeWorker](): Promise<void> {
-    await this.#opened.declaring?.onWorker()
+    const { declaring, workerRefusal } = this.#opened
+    if (workerRefusal !== undefined) throw invalid(workerRefusal)
+    await declaring?.onWorker()
   }
 
   /** @private Returns the store, or throws that `feature` needs Klamm. */

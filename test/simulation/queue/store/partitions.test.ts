@@ -132,12 +132,20 @@ test(
 test(
   'a concurrency below the number of partitions is refused, because it would be exceeded',
   onStore(async kafka => {
-    const refusal = 'its concurrency of 2 cannot be divided among 3 partitions'
+    const refusal = 'concurrency of 2 cannot be divided among 3 partitions'
     await expect(kafka.queue('mail', { partitions: 3, concurrency: 2 })).rejects.toThrow(refusal)
     await kafka.queue('mail', { partitions: 2, concurrency: 2 })
     await expect(kafka.queue('mail', { partitions: 3 })).rejects.toThrow(refusal)
-    await kafka.queue('mail', { partitions: 3, concurrency: false })
+    const admin = kafka.admin()
+    const topicPartitions = [{ topic: 'mail', count: 3 }]
+    await expect(admin.createPartitions({ topicPartitions })).rejects.toThrow(refusal)
+    const queue = await kafka.queue('mail', { partitions: 3, concurrency: false })
     await expect(kafka.queue('mail', { concurrency: 2 })).rejects.toThrow(refusal)
+    const resources = [
+      { type: 'group', name: 'mail', configs: { 'klamm.concurrency': 2 } },
+    ] as const
+    await expect(admin.alterConfigs({ resources })).rejects.toThrow(refusal)
+    expect(await queue.getSettings()).toMatchObject({ partitions: 3 })
   }),
 )
 

@@ -4,6 +4,7 @@ import { excerpt, listOf } from '../../config/definition.ts'
 import { brokerValue, topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
 import { replicaMarks } from '../autopilot/topic-policy.ts'
+import { storeRoleOf } from '../store-topics.ts'
 import { configDefinition } from './config-schema.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
 import { isInternalTopic, problemWithTopicName } from './topic-names.ts'
@@ -13,6 +14,7 @@ type Values = ReadonlyMap<string, string>
 
 /** Maximum priority levels of a queue. Each level is a topic that every consumer fetches from. */
 const maxPriorityTopics = 10
+const concurrencyConfig = 'klamm.concurrency'
 
 /**
  * Validates the queue configs of a topic or group against each other. `values` are its configs
@@ -34,7 +36,7 @@ export function problemWithQueueConfigs(
       ? (topicConflict(state, resource.name, values) ??
         storeConflict(state, before, values) ??
         upgradeConflict(state, resource.name, before, values))
-      : groupConflict(values)
+      : (groupConflict(values) ?? concurrencyConflict(state, resource.name, before, values))
   return conflict === undefined ? undefined : refused('INVALID_CONFIG', conflict)
 }
 
@@ -124,6 +126,28 @@ function upgradeConflict(
   return isTrue(values.get(upgraded)) && !isTrue(values.get(store))
     ? `${upgraded} needs ${store}`
     : undefined
+}
+
+/** A value that is stored already must not keep the queue's other configs from changing. */
+function concurrencyConflict(
+  { image }: ControllerState,
+  group: string,
+  before: Values,
+  values: Values,
+): string | undefined {
+  if (values.get(concurrencyConfig) === before.get(concurrencyConfig)) return undefined
+  if (storeRoleOf(image, group, group) !== 'store') return undefined
+  return problemWithConcurrency(values, image.topics.byName(group)?.partitions.length ?? 1)
+}
+
+/** Each partition of a store runs at least one job, so a lower limit would be exceeded. */
+export function problemWithConcurrency(group: Values, partitions: number): string | undefined {
+  const limit = Number(group.get(concurrencyConfig) ?? 0)
+  if (limit === 0 || limit >= partitions) return undefined
+  return (
+    `the queue's concurrency of ${limit} cannot be divided among ${partitions} partitions; ` +
+    `it must be at least their number (the group config ${concurrencyConfig})`
+  )
 }
 
 function groupConflict(values: Values): string | undefined {

@@ -8,12 +8,14 @@ import { regularReplicas } from '../autopilot/standby-marks.ts'
 import { partitionBytes } from '../image/image-bytes.ts'
 import type { TopicImage } from '../image/topics.ts'
 import type { MetadataRecord, TopicId } from '../records/records.ts'
+import { storeRoleOf } from '../store-topics.ts'
 import {
   type Assignment,
   automaticAssignment,
   newPartition,
   validateManualAssignment,
 } from './assignments.ts'
+import { problemWithConcurrency } from './queue-configs.ts'
 import { ReplicaBudget } from './replica-limits.ts'
 import { isSchemaStore, schemaStoreAdvice } from './schema-store.ts'
 import {
@@ -121,6 +123,11 @@ function addPartitions(
       'A queue with state cannot get more partitions, because its keys would move away from ' +
       'their state. Create a new queue with more partitions.'
     return refused('POLICY_VIOLATION', message)
+  }
+  if (storeRoleOf(state.image, topic.name, topic.name) === 'store') {
+    const group = state.image.configs.of('group', topic.name)
+    const problem = problemWithConcurrency(group, first + added)
+    if (problem !== undefined) return refused('POLICY_VIOLATION', problem)
   }
   if (more.assignments !== undefined && more.assignments.length !== added) {
     const message =

@@ -7,6 +7,7 @@ import { exists, type QueueContext, type TopicStates } from '../cluster/stored-q
 import { checkOrderOrPriorities, concurrencyOf, isOrdered, rateOf } from '../options/settings.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
 import type { Stored } from './existing-topics.ts'
+import { stateOf } from './settings-record.ts'
 
 /** Why a setting was not applied, by its name. */
 export type Problems = Record<string, string>
@@ -58,11 +59,24 @@ export function withoutConflicts<Options extends SettingOptions & Pick<QueueOpti
     !fits('partitions', { partitions, concurrency, limiter })
   )
     fitting.partitions = undefined
-  // It is stored anyway: one job in each partition is the nearest to it.
-  fits('concurrency', { concurrency })
-  // So is this. The partitions then keep to it by taking turns.
+  if (!fits('concurrency', { concurrency })) fitting.concurrency = undefined
+  // It is stored anyway. The partitions then keep to it by taking turns.
   fits('limiter', { limiter })
   return { ...options, ...fitting }
+}
+
+/** Why a definition must start no worker: that would exceed the concurrency which it declares. */
+export function workerRefusal({ configs }: Stored, problems: Problems): string | undefined {
+  if (problems.concurrency === undefined) return undefined
+  if (stateOf(configs).sources.overrides.concurrency !== undefined) return undefined
+  const remedy = 'raise it in the definition, or override it with klamm queue alter --concurrency'
+  return `cannot start a worker: ${problems.concurrency}; ${remedy}`
+}
+
+/** Whether the stored concurrency is too low for the wanted partitions, so it must change first. */
+export function outgrowsConcurrency({ configs: { group } }: Stored, partitions = 0): boolean {
+  const concurrency = group && concurrencyOf(group)
+  return Boolean(concurrency && concurrency < partitions)
 }
 
 function checkPartitions(queue: string, { normal }: TopicStates, wanted: number | undefined): void {

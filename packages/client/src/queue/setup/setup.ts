@@ -47,7 +47,13 @@ import {
 } from '../options/settings.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
 import { baseGroupConfigs, topicConfigs } from './base-configs.ts'
-import { checkConflicts, type Problems, withoutConflicts } from './conflicts.ts'
+import {
+  checkConflicts,
+  outgrowsConcurrency,
+  type Problems,
+  withoutConflicts,
+  workerRefusal,
+} from './conflicts.ts'
 import { type Declaring, warnOf } from './declaring.ts'
 import {
   foreignRoles,
@@ -73,6 +79,7 @@ export interface OpenedQueue {
   readonly order: QueueOrder
   /** Undefined on Apache Kafka, and for an opening that declares nothing. */
   readonly declaring?: Declaring | undefined
+  readonly workerRefusal?: string | undefined
 }
 
 /** Finds a queue's topics, or chooses them for a new queue. */
@@ -130,7 +137,10 @@ export async function setUp(
   const given = givenGroupConfigs(topics, direct, isKlamm)
   if (addsState) given[queueGroupConfigs.state] = true
   const order = orderOf(stored, asked, direct)
-  const growsLater = create && options.ordered === false && order.isOrdered === true
+  const growsLater =
+    create &&
+    ((options.ordered === false && order.isOrdered === true) ||
+      (usesRule && !addsState && outgrowsConcurrency(stored, options.partitions)))
   if (create) {
     if (!isLenient) checkConflicts(context, stored, options)
     const { deadLetterRetention } = direct
@@ -156,7 +166,7 @@ export async function setUp(
   const opening = { stored, usesRule, asked, problems, order }
   const declaring = declares ? await declareSettings(context, options, opening) : undefined
   if (growsLater) await growAfterRule(context, order, { ...options, takeover }, problems)
-  return { order, declaring }
+  return { order, declaring, workerRefusal: workerRefusal(stored, problems) }
 }
 
 /** Migrates a queue that is a share group. Without the `configs` of its topic, asks its leader. */
@@ -310,7 +320,7 @@ async function createMissing(
   await createTopics(core, request, { signal })
 }
 
-/** Only the rule's decision shows whether `ordered: false` applies, and allows more partitions. */
+/** Only the rule's decision shows whether `ordered` and `concurrency` allow more partitions. */
 async function growAfterRule(
   context: QueueContext,
   order: QueueOrder,
