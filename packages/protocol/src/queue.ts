@@ -22,6 +22,11 @@ export const jobHeaders = {
   timeZone: 'klamm.tz',
   missed: 'klamm.missed',
   /**
+   * On the run of a cron schedule that moves to a job store: its `klamm.missed`, unless that is
+   * `all`. The job's id is the schedule's, a colon and the tick.
+   */
+  runMissed: 'klamm.run.missed',
+  /**
    * In a schedule topic: the deduplication window in ms, during which later jobs with the same id
    * are dropped.
    */

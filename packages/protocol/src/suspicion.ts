@@ -21,6 +21,18 @@ export function workerIdOn(id: string, brokerId = -1, ownerId?: string, hasThrea
   return `${id}${hasThread ? '^' : ''}${ownerId === undefined ? '' : `~${ownerId}`}@${brokerId}`
 }
 
+/**
+ * Marks the id of a worker that sends an outcome also for a cancelled claim, once its handler has
+ * stopped. Earlier releases would refuse a field for that. The mark replaces the last character.
+ */
+export function withStopReports(id: string): string {
+  return `${id.slice(0, -1)}!`
+}
+
+export function reportsStops(workerId: string): boolean {
+  return /!(\^?(~[0-9a-z]{1,16})?@\d{1,10})?$/.test(workerId)
+}
+
 export function hasBrokerThread(workerId: string): boolean {
   return /\^(~[0-9a-z]{1,16})?@\d{1,10}$/.test(workerId)
 }

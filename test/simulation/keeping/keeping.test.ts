@@ -1,9 +1,16 @@
 // What is kept although a default limit has passed, what frees it, and what health says meanwhile.
 
 import { type FlowJob, type Kafka, type Queue, UnrecoverableError } from '@klamm/client'
-import { expect, test } from 'vitest'
+import type { JobQuery } from '@klamm/protocol/jobs'
+import { expect, onTestFinished, test } from 'vitest'
+import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
+import { digitCount } from '../../../packages/broker/src/jobs/table/core/key-parts.ts'
+import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
+import { KafkaError } from '../../../packages/client/src/errors.ts'
+import { Leaders } from '../../../packages/client/src/queue/store/leaders.ts'
 import { readQueueWarnings } from '../../../packages/inspect/src/health/queues.ts'
 import { Site } from '../definitions/site.ts'
+import { method, type Undo } from '../mutations/patching.ts'
 import { shopOn } from '../subscriptions/shop.ts'
 import { dayMs } from './simulation.ts'
 
@@ -224,4 +231,75 @@ for (const [name, value, low] of [
     await site.sleep(10_000)
     expect(await start()).toBe(low)
   })
+}
+
+/** A leader of the last release drops the timers of readers. */
+function dropReaderTimers(): Undo {
+  const undo = method(Rows.prototype, 'set', original => {
+    return function (key, value) {
+      const isAsk = key[0] === kinds.timer && key[1 + digitCount] === kinds.reader
+      return isAsk ? 0 : original.call(this, key, value)
+    }
+  })
+  onTestFinished(undo)
+  return undo
+}
+
+scene('a new leader frees a result whose timer an earlier one has dropped', async (kafka, site) => {
+  const undo = dropReaderTimers()
+  const { parts, sums, part, kept } = await fanOut(kafka, site)
+  undo()
+  await parts.remove(part.id)
+  await sums.delete()
+  await site.sleep(3 * 60_000)
+  expect(await kept()).toBeGreaterThan(200_000)
+  site.cluster.crash(1, 'process')
+  site.cluster.start(1)
+  await site.sleep(2 * 60_000)
+  expect(await kept()).toBeUndefined()
+})
+
+scene('a dependent with an id waits until its leader can find its results', async (kafka, site) => {
+  // As a leader of the last release responds.
+  const undo = method(Leaders.prototype, 'query', original => {
+    return async function (this: Leaders, partition: number, query: JobQuery) {
+      if (query.op !== 'dependencies') return await original.call(this, partition, query)
+      if (query.number === undefined) return { items: [] }
+      throw new KafkaError('INVALID_REQUEST', 'unknown field')
+    } as typeof original
+  })
+  onTestFinished(undo)
+  const queue = await kafka.queue('parts', { attempts: 1 })
+  const { jobs } = await kafka.addFlow([
+    { ref: 'part', queue },
+    { ref: 'sum', queue, dependsOn: ['part'], opts: { jobId: 'sum' } },
+  ])
+  queue.worker(async job => (job.name === 'sum' ? (await job.dependencies()).part?.result : 7))
+  await site.sleep(65_000)
+  expect(await queue.getJob('sum')).toMatchObject({ state: 'delayed', attemptsMade: 0 })
+  undo()
+  expect(await jobs.sum.waitUntilFinished()).toBe(7)
+})
+
+for (const [missed, waiting] of [
+  [undefined, 1],
+  ['skip', 0],
+  ['all', 3],
+] as const) {
+  scene(
+    `a cron record with missed: ${missed} leaves ${waiting} runs waiting`,
+    async (kafka, site) => {
+      const queue = await kafka.queue('reports', { partitions: 3 })
+      const headers = { 'klamm.cron': '*/2 * * * *', ...(missed && { 'klamm.missed': missed }) }
+      const messages = [{ key: 'scheduler:report', value: '1', headers }]
+      await kafka.producer().send({ topic: 'reports.later', messages })
+      await site.sleep(7.5 * 60_000)
+      expect((await queue.getJobCounts()).waiting).toBe(waiting)
+      const seen: string[] = []
+      queue.worker(job => void seen.push(JSON.stringify(job.headers)))
+      await site.sleep(4 * 60_000)
+      expect(seen).toHaveLength(waiting + 2)
+      expect(seen.join()).not.toContain('missed')
+    },
+  )
 }

@@ -7,6 +7,7 @@ import { PeerContacts } from '../../../packages/broker/src/quorum/peer-contacts.
 import { Quorum } from '../../../packages/broker/src/quorum/quorum.ts'
 import { Attempt } from '../../../packages/client/src/queue/working/attempt.ts'
 import { JobRun } from '../../../packages/client/src/queue/working/job-run.ts'
+import { RevokedRuns } from '../../../packages/client/src/queue/working/revoked-runs.ts'
 import { type Crashes, simulateCrashingJob, simulateRestarts } from '../elastic/crashing-jobs.ts'
 import { simulateLostMachine } from '../elastic/lost-machines.ts'
 import { simulateUnheardWorker } from '../jobs/unheard-workers.ts'
@@ -100,6 +101,13 @@ export const crashingJobMutations: readonly Mutation[] = [
         }),
       ),
     apply: () => getter(Attempt.prototype, 'hasFailed', () => () => false),
+  },
+  {
+    name: 'job-cancellation-frees-its-key',
+    what: 'a worker reports that a cancelled handler has stopped although it goes on',
+    hunt: seed =>
+      failureOf(runIgnoredAborts(seed, { abort: 'cancel', workers: 2, concurrency: 1 })),
+    apply: () => method(RevokedRuns.prototype, 'whenStopped', () => (_, listener) => listener()),
   },
   {
     name: 'job-frees-its-key-while-it-runs',

@@ -5,7 +5,7 @@ import { simulate } from 'klamm/simulation'
 import { demand } from '../violation.ts'
 
 export interface IgnoredAborts {
-  readonly abort: 'timeout' | 'batchTimeout' | 'stepTimeout' | 'cancel'
+  readonly abort: 'timeout' | 'batchTimeout' | 'stepTimeout' | 'cancel' | 'undo'
   readonly workers: number
   readonly concurrency: number
 }
@@ -15,6 +15,7 @@ const ids = ['a', 'b', 'c']
 
 export async function runIgnoredAborts(seed: number, given: IgnoredAborts): Promise<void> {
   const { abort, workers, concurrency } = given
+  const cancels = abort === 'cancel' || abort === 'undo'
   let [calls, running, most] = [0, 0, 0]
   await simulate({ seed, brokers: 1, faults: [], limit: '1h' }, async world => {
     const queue = await world.client().queue('calls', { ordered: true, attempts: 2, backoff })
@@ -26,7 +27,8 @@ export async function runIgnoredAborts(seed: number, given: IgnoredAborts): Prom
       running -= 1
     }
     const handler = async ({ id }: { id: string }, context: JobContext): Promise<void> => {
-      if (abort === 'cancel') void world.clock.sleep(500).then(() => queue.cancel(id))
+      if (abort === 'undo') await context.step.run('book', () => 0, { undo() {} })
+      if (cancels) void world.clock.sleep(500).then(() => queue.cancel(id))
       if (abort !== 'stepTimeout') await call()
       else await context.step.run('call', call, { timeout: 500, attempts: 2, backoff })
     }
@@ -39,6 +41,6 @@ export async function runIgnoredAborts(seed: number, given: IgnoredAborts): Prom
     await world.clock.sleep(60_000)
   })
   demand('JOB-95', most === 1, () => `${most} calls of one key ran at once`)
-  const expected = ids.length * (abort === 'cancel' ? 1 : 2)
+  const expected = ids.length * (cancels ? 1 : 2)
   demand('JOB-95', calls === expected, () => `${calls} of ${expected} calls were made`)
 }

@@ -7,7 +7,13 @@
 // waiting or in a move record.
 
 import { assert, murmur2, partitionOfHash } from '@klamm/base'
-import { batchHeaderBytes, type NewRecord, parseJobSchedule } from '@klamm/protocol'
+import {
+  batchHeaderBytes,
+  jobHeaders,
+  type NewRecord,
+  parseJobSchedule,
+  textHeader,
+} from '@klamm/protocol'
 import { decideTick } from '../cron/core/cron-ticks.ts'
 import { ticksOf } from '../cron/cron.ts'
 import { noLeader } from '../metadata/index.ts'
@@ -87,11 +93,13 @@ export class MovePlan {
       this.blocked.push({ entry, reason: due })
       return true
     }
-    const { schedule, job, target, tickAfter } = due
+    const { schedule, job, target, tickAfter, missed } = due
     // Earlier due jobs were skipped because this pass reached its limit on bytes read from the log.
     // A job with a key must not overtake them, because jobs with the same key must stay in order.
     if (read.followsSkippedEntry && job.key !== null) return true
-    const move = this.#moveFor(target, schedule.priority, job)
+    // The partition that has a schedule's last run decides about the next.
+    const key = job.key ?? (missed ? record.key : null)
+    const move = this.#moveFor(target, schedule.priority, key)
     if (move === undefined) {
       this.hasSkipped = true
       return true
@@ -130,7 +138,7 @@ export class MovePlan {
   #moveFor(
     { partitions }: Target,
     priority: Destination['priority'],
-    { key }: NewRecord,
+    key: NewRecord['key'],
   ): PlannedMove | undefined {
     const count = partitions.length
     const first = key === null ? this.#context.firstPartition : partitionOfHash(murmur2(key), count)
@@ -152,11 +160,17 @@ export class MovePlan {
 export function dueJobOf({ record }: ReadEntry, targets: Targets) {
   const schedule = parseJobSchedule(record.headers)
   assert(typeof schedule !== 'string', 'a job in the schedule index has invalid headers')
-  const job = movedJobOf(record, schedule)
   const target = targets[schedule.priority]
+  const moved = movedJobOf(record, schedule)
+  // Only a store knows whether the last run has started (invariant JOB-63).
+  const missed =
+    target.isStore && schedule.cron?.missed !== 'all' ? schedule.cron?.missed : undefined
+  const job = missed
+    ? { ...moved, headers: [...(moved.headers ?? []), textHeader(jobHeaders.runMissed, missed)] }
+    : moved
   // Parsing can fail even though the schedule was validated when it was produced: this broker's
   // time zone data may be older than that of the leader that accepted the schedule.
   const tickAfter = schedule.cron && ticksOf(schedule.cron)
   if (typeof tickAfter === 'string') return tickAfter
-  return rejectionReasonOf(target, job) ?? { schedule, job, target, tickAfter }
+  return rejectionReasonOf(target, job) ?? { schedule, job, target, tickAfter, missed }
 }

@@ -75,6 +75,7 @@ const scheduleOnlyHeaders: ReadonlySet<string> = new Set([
   jobHeaders.cron,
   jobHeaders.timeZone,
   jobHeaders.missed,
+  jobHeaders.runMissed,
   jobHeaders.dedup,
   keepEarlierHeader,
   jobHeaders.ifOffset,

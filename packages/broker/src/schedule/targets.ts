@@ -17,11 +17,14 @@ export interface Target {
   readonly needsKeys: boolean
   readonly isScheduleTopic: boolean
   readonly needsSchemaIds: boolean
+  /** Whether its records become the jobs of a job store. */
+  readonly isStore: boolean
 }
 
 export type Targets = Readonly<Record<JobPriority, Target>>
 
 export function targetsOf(queue: string, image: MetadataImage, layers: BrokerLayers): Targets {
+  const isStore = topicConfig(image.configs.of('topic', queue), layers).isJobStore
   const targetOf = (priority: JobPriority): Target => {
     const name = priorityTopicOf(queue, priority)
     const partitions = image.topics.byName(name)?.partitions ?? []
@@ -33,6 +36,7 @@ export function targetsOf(queue: string, image: MetadataImage, layers: BrokerLay
       needsKeys: config.isCompacted,
       isScheduleTopic: config.scheduleTarget !== undefined,
       needsSchemaIds: config.schemaIds !== undefined,
+      isStore,
     }
   }
   return { high: targetOf('high'), normal: targetOf('normal'), low: targetOf('low') }

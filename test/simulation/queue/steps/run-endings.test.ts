@@ -450,3 +450,31 @@ test.for(['in', 'before'])('a job that is cancelled %s a step keeps its slot onl
     expect(seen).toEqual(['slow', 'worked', 'next'])
   })(),
 )
+
+test.for(['in', 'before', 'in the back-off of'])(
+  'a job that is cancelled %s a nested step keeps its slot only as it runs',
+  at =>
+    onStore(async (kafka, { clock }) => {
+      const queue = await kafka.queue('q')
+      const seen: string[] = []
+      const work = () => clock.sleep(3_000).then(() => seen.push('worked'))
+      const retried = { attempts: 2, backoff: { type: 'fixed', delay: 60_000 } } as const
+      queue.worker(async ({ name }, { step }) => {
+        seen.push(name)
+        if (name === 'next') return
+        await step.run('outer', async () => {
+          if (at === 'in') await step.run('work', work)
+          else if (at === 'before') await work()
+          else await step.run('work', () => Promise.reject(new Error('no')), retried).catch(work)
+          await step.run('more', () => seen.push('more'))
+        })
+      })
+      const job = await queue.add('slow', 1)
+      await queue.add('next', 1)
+      while (seen.length === 0) await clock.sleep(100)
+      await clock.sleep(200)
+      await queue.cancel(job.id)
+      await clock.sleep(5_000)
+      expect(seen).toEqual(['slow', 'worked', 'next'])
+    })(),
+)

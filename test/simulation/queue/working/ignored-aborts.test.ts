@@ -10,6 +10,8 @@ test.each([
   { abort: 'batchTimeout', workers: 2, concurrency: 5 },
   { abort: 'stepTimeout', workers: 2, concurrency: 5 },
   { abort: 'cancel', workers: 1, concurrency: 5 },
+  { abort: 'cancel', workers: 2, concurrency: 1 },
+  { abort: 'undo', workers: 2, concurrency: 1 },
 ] as const)('the runs of a key do not overlap: %j', given => runIgnoredAborts(1, given))
 
 test(
@@ -27,6 +29,32 @@ test(
     await next!.waitUntilFinished()
     expect(Math.round((startedMs[1]! - startedMs[0]!) / 1_000)).toBe(30)
   }),
+)
+
+test.for([
+  ['stops at once', 0, 0],
+  ['goes on for 6 s', 6_000, 6],
+  ['never ends', 3_600_000, 30],
+] as const)('a cancelled and removed job that %s keeps its key as long', ([, ms, seconds]) =>
+  onStore(async (kafka, world) => {
+    const { clock } = world
+    const queue = await kafka.queue<number>('mail', { ordered: true })
+    const startedMs: number[] = []
+    for (let i = 0; i < 2; i++) {
+      queue.worker(async ({ data }, { signal }) => {
+        startedMs.push(clock.monotonicMs())
+        if (data > 0) return
+        await new Promise(resolve => signal.addEventListener('abort', resolve))
+        await clock.sleep(ms)
+      })
+    }
+    const [first, next] = await queue.addBulk(jobs(2, { key: 'k' }))
+    await world.until(() => startedMs.length === 1)
+    await queue.cancel(first!.id)
+    await queue.remove(first!.id)
+    await next!.waitUntilFinished()
+    expect(Math.round((startedMs[1]! - startedMs[0]!) / 1_000)).toBe(seconds)
+  })(),
 )
 
 test(

@@ -33,6 +33,7 @@ import { deleteWaiters, postToWaiters, waitersOf } from '../state/waiter-rows.ts
 import { quoted } from '../table/core/key-parts.ts'
 import { noteDeath } from './failure-jobs.ts'
 import { freeResults } from './kept-results.ts'
+import { keepKey } from './stopping-keys.ts'
 
 export interface JobError {
   readonly error: string
@@ -152,6 +153,7 @@ export function cancelJob(store: Store, job: Job): void {
     return
   }
   if (job.state === 'active') {
+    keepKey(store, job)
     store.workers.revoke([job.number, job.start], 'cancelled')
   } else if (job.hasRecord) {
     listAsSkipped(store, job)

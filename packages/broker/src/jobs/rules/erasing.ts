@@ -22,6 +22,7 @@ import { cancelJob, deleteJob } from './endings.ts'
 import { eraseLastError } from './last-error.ts'
 import { keepRelated } from './related-jobs.ts'
 import { removeScheduler, type Scheduler } from './schedulers.ts'
+import { freeKey } from './stopping-keys.ts'
 
 /** What one request may read. It may exceed the length by one row. */
 const maxRead = { rows: 500, length: 256 * 1024 }
@@ -191,7 +192,10 @@ function eraseJob(store: Store, job: Job): void {
   if ((findJob(store, job.id) ?? job).number === job.number) forgetId(store, job.id)
   // An undo would need the data that is being erased.
   if (job.extras !== undefined) job.extras.undo = undefined
+  const worker = store.workers.of(job.number)
   if (job.state === 'active' && !store.kind.hasOwnWorkers) cancelJob(store, job)
+  // The row of a key that stays taken would outlast the erasure.
+  freeKey(store, worker, [job.number, job.start], job)
   // With its reservation, a completed job would leave its id in a timer.
   deleteJob(store, { ...job, reservedMs: 0 })
 }

@@ -61,8 +61,9 @@ export function resultAsked(store: Store, { reader }: ReaderMessage): void {
   const { at, id, ref, from } = reader
   const job = findDependent(store, id)
   const row = job && rows.read<JobDependency>(detailKey(job.number, 'dependency', quoted(ref)))
+  // A leader of an earlier release completes a job without clearing `readsResults`.
   const isNeeded = job
-    ? job.extras?.readsResults && row?.resultAt?.join() === at.join()
+    ? job.state !== 'completed' && job.extras?.readsResults && row?.resultAt?.join() === at.join()
     : rows.first(kinds.early + quoted(id) + quoted(ref)) !== undefined
   if (!isNeeded) freeResult(store, id, { ...from, id, ref, resultAt: at })
 }

@@ -13,6 +13,8 @@ import { connectedWorkers } from './subscribers.ts'
 
 type Policy = SchedulerDefinition['missed']
 
+/** How long a partition remembers the last job of a scheduler in another one, or in `Q.later`. */
+export const lastTickMs = 366 * 86_400_000
 /** A removed scheduler that added its jobs to another partition leaves its count there. */
 const backlogMs = 366 * 86_400_000
 

@@ -32,6 +32,7 @@ import { inheritLease, isOnSilentInstance, renewLease } from './leases.ts'
 import { attemptsOf, backOff, postpone } from './retries.ts'
 import { endIfReplaced } from './reused-ids.ts'
 import { repeatSteps } from './steps.ts'
+import { freeKey } from './stopping-keys.ts'
 import { continueUndoing } from './undoing.ts'
 import { invokesJob, suspendJob, waitsRefusal } from './waits.ts'
 
@@ -50,6 +51,7 @@ export function applyOutcome(
 ): ClaimJobsResult['outcomes'][number] {
   const [number, start] = outcome.claim
   const job = readJob(store, number)
+  if (worker.claims.get(number) !== start) freeKey(store, worker, outcome.claim, job)
   if (job === undefined) return 'stale'
   // A worker repeats an outcome whose response was lost, and must not learn that it was stale.
   if (worker.claims.get(number) !== start) {

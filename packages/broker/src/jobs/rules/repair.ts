@@ -130,7 +130,7 @@ function rebuild(store: Store, [key, value]: Row): void {
   else if (key.startsWith(kinds.bullmqScheduler)) meta.schedulers += 1
   else if (key[0] === kinds.fact) countFact(store, key, 1)
   else if (key[0] === kinds.keyState) restoreState(store, key, value)
-  else if (key[0] === kinds.session || key[0] === kinds.reader) setTimer(store, store.nowMs, key)
+  else if (key[0] === kinds.session) setTimer(store, store.nowMs, key)
   else if (key[0] === kinds.scheduler) {
     meta.schedulers += 1
     setTimer(store, (JSON.parse(value) as Scheduler).tick.tickMs, key)

@@ -22,7 +22,7 @@ import { quoted } from '../table/core/key-parts.ts'
 import { sizeRefusal } from './adding.ts'
 import { admit } from './admission.ts'
 import { inheritCrash } from './crash-holds.ts'
-import { makesRoomForRun, watchRun } from './missed-runs.ts'
+import { lastTickMs, makesRoomForRun, watchRun } from './missed-runs.ts'
 
 /** Stored as JSON. */
 export interface Scheduler {
@@ -43,9 +43,6 @@ const unreadableRetryMs = 60_000
 
 /** For this long, a client that declares schedulers may not have seen one in another partition. */
 const placedMs = 3_600_000
-
-/** How long a partition remembers the last job of a scheduler in another one. */
-const lastTickMs = 366 * 86_400_000
 
 export function readScheduler({ rows }: Store, id: string): Scheduler | undefined {
   return rows.read<Scheduler>(kinds.scheduler + quoted(id))

@@ -10,10 +10,11 @@ import { expireState } from '../state/key-state.ts'
 import { kinds } from '../state/keys.ts'
 import { deleteOutputRows } from '../state/output.ts'
 import { isDataLoaded } from '../state/payloads.ts'
+import type { ResultReader } from '../state/result-readers.ts'
 import { holdRetryAt, moveJob } from '../state/states.ts'
 import { startStatistics } from '../state/statistics.ts'
 import { hasTime, type Store } from '../state/store.ts'
-import { dueAt, takeTimer } from '../state/timers.ts'
+import { dueAt, hasTimer, setTimer, takeTimer } from '../state/timers.ts'
 import { after, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
 import { lookForDeadlock } from './deadlocks.ts'
@@ -55,8 +56,10 @@ export function upkeep(store: Store): boolean {
   trim(store, isDue)
   if (meta.sweeps.groups !== undefined) sweepGroups(store, meta.sweeps.groups)
   if (meta.sweeps.clock !== undefined) sweepClock(store, meta.sweeps.clock)
+  if (store.uncheckedReader !== undefined) sweepReaders(store, store.uncheckedReader)
   const isSweeping =
-    store.otherTopics.upkeep(store) || (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
+    store.otherTopics.upkeep(store) ||
+    (meta.sweeps.groups ?? meta.sweeps.clock ?? store.uncheckedReader) !== undefined
   return copyKept(store) || hasMessages || hasMissedDeaths || isSweeping || nowMs >= store.nextDueMs
 }
 
@@ -145,6 +148,16 @@ function sweepGroups(store: Store, from: string): void {
   const rows = store.rows.under(kinds.group, rowsPerScan, from)
   for (const [key] of rows) settleGroup(store, openGroup(store, JSON.parse(key.slice(1)) as string))
   store.meta.sweeps.groups = nextKey(rows)
+}
+
+/** A leader of an earlier release drops the timers of readers, whose results would stay for good. */
+function sweepReaders(store: Store, from: string): void {
+  const rows = store.rows.under(kinds.reader, rowsPerScan, from)
+  for (const [key, value] of rows) {
+    const { askMs } = JSON.parse(value) as ResultReader
+    if (!hasTimer(store, askMs, key)) setTimer(store, askMs, key)
+  }
+  store.uncheckedReader = nextKey(rows)
 }
 
 /** Corrects the back-offs and then the ticks that a clock which was ahead has stored. */

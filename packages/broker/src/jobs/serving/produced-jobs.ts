@@ -44,6 +44,7 @@ const interpreted: ReadonlySet<string> = new Set([
   jobHeaders.attempts,
   jobHeaders.partitions,
   jobHeaders.dedup,
+  jobHeaders.runMissed,
 ])
 
 /** Only a compressed batch or a raised `max.message.bytes` allows such a record. */
@@ -104,7 +105,14 @@ export function producedJobOf(
     error,
     warning,
     isFromOldClient: isIdValid && !hasOptions,
+    run: error === undefined && hasId ? runOf(givenId, headers) : undefined,
   }
+}
+
+function runOf(id: string, headers: readonly RecordHeader[]): ProducedJob['run'] {
+  const missed = headerText(headers, jobHeaders.runMissed)
+  if (missed !== 'once' && missed !== 'skip') return undefined
+  return { schedule: id.replace(/:\d+$/, ''), missed }
 }
 
 export function sizeOf(record: Pick<ProducedRecord, 'key' | 'value' | 'headers'>): number {

@@ -81,6 +81,8 @@ export interface ProducedJob {
   readonly isFromOldClient: boolean
   /** The count from which its producer has computed the partition, if it has said so. */
   readonly partitions?: number | undefined
+  /** Set if it is a run of a cron record of `Q.later`. */
+  readonly run?: { readonly schedule: string; readonly missed: 'once' | 'skip' } | undefined
 }
 
 /** Connects a store with its queue's other topics (`forwarding/core/other-topics.ts`). */

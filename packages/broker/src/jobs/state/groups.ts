@@ -18,6 +18,9 @@ import type { Group, Store } from './store.ts'
 import { clearTimer, setTimer } from './timers.ts'
 import { firstVersionPart, rowUpTo, stateVersion, versionPart } from './versions.ts'
 
+/** How long a cancelled handler keeps its key at most. Its worker waits as long for it. */
+const stoppingMs = 30_000
+
 /** Returns the group for a change, which `saveGroups` writes. */
 export function openGroup(store: Store, name: string): Group {
   let group = store.groups.get(name)
@@ -39,7 +42,7 @@ export function saveGroups(store: Store): void {
   for (const group of groups.values()) {
     const key = kinds.group + quoted(group.name)
     const isUsed = group.waiting + group.active + group.holding + group.starts.length > 0
-    if (isUsed || group.rules !== undefined) rows.write(key, group)
+    if (isUsed || (group.rules ?? group.stopping) !== undefined) rows.write(key, group)
     else rows.delete(key)
   }
   // `clear` would allocate in V8's old generation; see transient.ts.
@@ -66,11 +69,23 @@ export function groupHeldBy(store: Store, group: Group): DescribedGroup['heldBy'
   const { name, rules, active } = group
   // This comes first, because it also drops the starts that have left the window.
   const isOverRate = allowedStarts(group.starts, rateOf(store, group), store.nowMs) === 0
+  const isStopping = stoppedAtMs(store, group) !== undefined
   if (rules?.isPaused === true) return 'pause'
-  if (isOrderKey(store, name) && active + group.holding > 0) return 'order'
+  if (isOrderKey(store, name) && (active + group.holding > 0 || isStopping)) return 'order'
   const limit = rules?.concurrency ?? (name === '' ? 0 : (store.rules.groups.concurrency ?? 0))
   if (limit > 0 && active >= limit) return 'concurrency'
   return isOverRate ? 'rate' : undefined
+}
+
+/** When the first of its cancelled claims stops keeping the key. Forgets those that have. */
+function stoppedAtMs({ nowMs }: Store, group: Group): number | undefined {
+  if (group.stopping === undefined) return undefined
+  // A clock that was ahead adds no time.
+  const left = group.stopping
+    .map(([job, start, sinceMs]) => [job, start, Math.min(sinceMs, nowMs)] as const)
+    .filter(([, , sinceMs]) => sinceMs + stoppingMs > nowMs)
+  group.stopping = left.length > 0 ? left : undefined
+  return left[0] && left[0][2] + stoppingMs
 }
 
 /** Whether the group belongs in the rotation. */
@@ -93,7 +108,8 @@ export function settleGroup(store: Store, group: Group): void {
   markContinuing(store, group, mayStart)
   // An idle group's timer deletes its row, once its starts have left the window.
   const needsTimer = heldBy === 'rate' || group.waiting + group.active === 0
-  const wakeAt = needsTimer ? (nextFreeMs(group.starts, rateOf(store, group)) ?? 0) : 0
+  const freeMs = needsTimer ? nextFreeMs(group.starts, rateOf(store, group)) : undefined
+  const wakeAt = stoppedAtMs(store, group) ?? freeMs ?? 0
   if (wakeAt === group.wakeAt) return
   const key = kinds.group + quoted(group.name)
   if (group.wakeAt !== 0) clearTimer(store, group.wakeAt, key)
@@ -126,10 +142,11 @@ export function resetGroup(store: Store, name: string): void {
   const group = openGroup(store, name)
   group.rules = undefined
   group.starts.length = 0
+  group.stopping = undefined
   settleGroup(store, group)
 }
 
-/** Handles the timer of a group, whose rate limit allows another start. */
+/** Handles the timer of a group, whose rate limit or key may allow another start. */
 export function wakeGroup(store: Store, key: string): void {
   const group = openGroup(store, JSON.parse(key.slice(1)) as string)
   group.wakeAt = 0

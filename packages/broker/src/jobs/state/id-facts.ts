@@ -39,7 +39,7 @@ interface Facts {
    * that `Q.later` had before this time by the store's. -1 stands for none.
    */
   removed: readonly [addedAt: number, appendedBeforeMs: number]
-  /** Under a scheduler's id: the number of the last job that it has sent from another partition. */
+  /** Under a scheduler's id: its last job from another partition, or from `Q.later`. */
   tick: number
   /** Under a scheduler's id: the first of a run of unstarted jobs, and their count. */
   backlog: readonly [first: number, count: number]

@@ -15,6 +15,7 @@ import type { Failure } from '../../retry/core/failure.ts'
 import type { Rows } from '../table/core/rows.ts'
 import type { OtherTopics, QueueKind } from './adapters.ts'
 import type { Instances } from './instances.ts'
+import { kinds } from './keys.ts'
 import type { Meta } from './meta.ts'
 import type { UnloggedPayload } from './payloads.ts'
 import type { Period } from './period.ts'
@@ -99,6 +100,8 @@ export interface Group {
   run?: number[] | undefined
   /** How many of the next claims carry one job, because a worker was lost during a run. */
   singleClaims?: number | undefined
+  /** The cancelled claims that keep an order key; see `stopping-keys.ts`. Missing if none. */
+  stopping?: (readonly [job: number, start: number, sinceMs: number])[] | undefined
   /** What an operator has set in place of the queue's defaults. */
   rules?: GroupRules | undefined
 }
@@ -169,6 +172,8 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   wantsTurn: boolean
   /** Set while trimming is behind: the number of finished jobs after its last part. */
   trimmedTo: number | undefined
+  /** The next reader of a result whose timer this leader has yet to check. */
+  uncheckedReader: string | undefined
   /** Whether the outbox may have a message that nobody is delivering. */
   hasNewMessages: boolean
   /** For the metrics, since this broker became the leader. */
@@ -207,6 +212,7 @@ export function newStore(options: StoreOptions): Store {
     hasTurn: false,
     wantsTurn: false,
     trimmedTo: undefined,
+    uncheckedReader: kinds.reader,
     hasNewMessages: options.meta.outbox > 0,
     tally: {
       delivered: 0,

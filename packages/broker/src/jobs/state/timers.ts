@@ -17,6 +17,10 @@ export function setTimer(store: Store, ms: number, key: string, value = '1'): vo
   dueAt(store, ms)
 }
 
+export function hasTimer(store: Store, ms: number, key: string): boolean {
+  return store.rows.get(kinds.timer + digits(ms) + key) !== undefined
+}
+
 export function clearTimer(store: Store, ms: number, key: string): void {
   store.rows.delete(kinds.timer + digits(ms) + key)
 }

@@ -73,6 +73,8 @@ export interface Worker {
   canUndo: boolean
   /** Those of `claims` that it is asked to end. Each response lists them. */
   stopping: Map<number, number> | undefined
+  /** By job number, oldest first: the keys that its cancelled claims keep. */
+  keptKeys: Map<number, string> | undefined
 }
 
 /** What a share consumer has written to its queue's events about an attempt. */
@@ -135,6 +137,7 @@ export class Workers {
         stepped: undefined,
         canUndo: false,
         stopping: undefined,
+        keptKeys: undefined,
       }
       this.byId.set(id, worker)
     }

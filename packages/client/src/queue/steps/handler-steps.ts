@@ -251,7 +251,7 @@ export class HandlerSteps implements Run {
 
   refusal(): Promise<never> {
     const { machine, turns } = this
-    const isInFunction = runningStep(this) !== undefined && machine.answers(true)
+    const isInFunction = runningStep(this) !== undefined && machine.rejects(true)
     if (isInFunction && ++this.#refusals <= maxRefusals) {
       const refusal = Promise.reject(machine.aborted?.reason)
       // The reason of the abort is reported as the end of the attempt.

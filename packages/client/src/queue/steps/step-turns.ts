@@ -92,7 +92,11 @@ export class StepTurns {
     if (machine.phase === 'draining') {
       for (const [step, call] of machine.replay.takeAll()) if (call.isInner) void call.deliver(step)
     }
-    if (this.#onStuck !== undefined && machine.isStuck) this.#onStuck()
+    if (this.#onStuck !== undefined) {
+      for (const call of machine.calls.values())
+        if (call.isInner && !call.isSettled && !call.isRunning) call.reject(machine.aborted?.reason)
+      if (machine.isStuck) this.#onStuck()
+    }
     // A turn that is set while an end is delivered might come before the handler has reacted.
     if (machine.phase !== 'running' || this.#isDelivering) return
     this.#turn ??= clock.setTimer(0, this.#onTurn)
@@ -109,6 +113,7 @@ export class StepTurns {
   /** For an aborted run that is being closed. Its handler never settles if it awaits a step. */
   whenStuck(listener: () => void): void {
     this.#onStuck = listener
+    this.#run.machine.unwind()
     this.next()
   }
 

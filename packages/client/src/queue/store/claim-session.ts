@@ -61,6 +61,10 @@ export interface HeldJob {
   precedesListeners?: boolean
 }
 
+export function orderKeyOf({ job, session }: HeldJob): string | undefined {
+  return (session.isOrdered && job.rules?.group) || undefined
+}
+
 export interface ClaimOwner {
   readonly id: string
   readonly label: string
@@ -78,6 +82,8 @@ export interface ClaimOwner {
   onJobs(jobs: readonly HeldJob[]): void
   /** The job was cancelled before it started. */
   onSkipped(held: HeldJob): void
+  /** Calls the listener once no handler runs for a revoked job, which may be at once. */
+  whenStopped(held: HeldJob, listener: () => void): void
   /** The leader gives the worker no jobs, because it does not have the option `state`. */
   onNeedsState(): void
   /** The session may have something to send. */
@@ -473,6 +479,10 @@ export class ClaimSession implements Disposable {
     held.revoked = reason
     if (held.holder !== undefined) held.holder.onRevoked(reason)
     else if (reason === 'cancelled') this.#owner.onSkipped(held)
+    if (reason !== 'cancelled' || orderKeyOf(held) === undefined) return
+    // The leader keeps the job's key until it gets an outcome. No attempt awaits the answer.
+    const outcome = { claim: held.job.claim, is: 'released' } as const
+    this.#owner.whenStopped(held, () => this.report({ ...held, holder: undefined }, outcome))
   }
 
   /** After `lockMs` without a response, the leader may have given the jobs to another worker. */

@@ -4,7 +4,7 @@ import { murmur2 } from '@klamm/base'
 import { once, type Timer } from '@klamm/base/env'
 import { ClaimJobs } from '@klamm/protocol'
 import { failureWorkerPrefix, jobLimits } from '@klamm/protocol/jobs'
-import { workerIdOn } from '@klamm/protocol/suspicion'
+import { withStopReports, workerIdOn } from '@klamm/protocol/suspicion'
 import { invalid } from '../../errors.ts'
 import { within } from '../../network/with-timeout.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
@@ -56,7 +56,12 @@ export class ClaimSource<Data, Result> implements JobSource {
     this.#owner = {
       id:
         (worker.onFailure ? failureWorkerPrefix : '') +
-        workerIdOn(id, env.localBrokerId?.(), env.brokerOwnerId?.(), Boolean(env.isBrokerCutOff)),
+        workerIdOn(
+          withStopReports(id),
+          env.localBrokerId?.(),
+          env.brokerOwnerId?.(),
+          Boolean(env.isBrokerCutOff),
+        ),
       label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
       version: store.context.version,
       build: () => worker.handled?.build,
@@ -81,6 +86,7 @@ export class ClaimSource<Data, Result> implements JobSource {
         worker.events.has('failed') ||
         env.clock.monotonicMs() < listenersDueMs,
       onSkipped: held => this.#slots.skip(held),
+      whenStopped: (held, listener) => this.#slots.whenStopped(held, listener),
       onNeedsState: once(async () => {
         const problem = `queue ${store.context.name} has state, so this worker gets no jobs`
         worker.onError(invalid(`${problem}; open the queue with the option state`))

@@ -47,6 +47,8 @@ export interface RunSettings {
   readonly undoes?: boolean
   readonly hasSteps?: boolean
   isUndoableRunning?(): boolean
+  /** Whether the end of the attempt would let the next job of its key start. */
+  holdsKey?(): boolean
 }
 
 /**
@@ -128,6 +130,7 @@ export class JobRun<Data, Result> implements RunLink {
   /** Resolves the leftover of a handler that has outlasted its attempt. */
   #onSettled: (() => void) | undefined
   #startedAtMs: number | undefined
+  #isClosing = false
   /** Undefined until a handler in this thread uses its `step` object. */
   #handlerSteps: HandlerSteps | undefined
   #handlerEffects: HandlerEffects | undefined
@@ -248,6 +251,7 @@ export class JobRun<Data, Result> implements RunLink {
    */
   abort(type: AbortCause, error: Error): void {
     if (this.#state === 'ended') return
+    this.#isClosing ||= type === 'closing'
     if (this.#aborted !== undefined) {
       if (type === 'closing' && this.graceMs === undefined) this.#endIn(abortGraceMs)
       return
@@ -321,13 +325,18 @@ export class JobRun<Data, Result> implements RunLink {
       const { type } = this.#aborted ?? {}
       if (
         (type === 'cancelled' || type === 'lockLost' || type === 'failed') &&
-        graceMs < longGraceMs
+        graceMs < longGraceMs &&
+        this.#onSettled === undefined
       ) {
         const { promise, resolve } = Promise.withResolvers<void>()
         const limit = (clock.background ?? clock).setTimer(longGraceMs - graceMs, resolve)
         this.#onSettled = resolve
         this.#handlerSteps?.turns.whenStuck(resolve)
         this.leftovers.push(promise.then(() => limit.cancel()))
+        if (!this.#isClosing && this.#settings.holdsKey?.()) {
+          this.#handlerSteps?.close()
+          return void promise.then(() => this.skipGracePeriod())
+        }
       }
       this.skipGracePeriod()
     })

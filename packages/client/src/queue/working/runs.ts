@@ -10,7 +10,7 @@ import { isDelay } from '../errors/retry-after.ts'
 import { asError, errorFields } from '../errors/thrown.ts'
 import { hasSteps } from '../steps/host/replay-inputs.ts'
 import type { JobSteps } from '../steps/job-steps.ts'
-import type { HeldJob } from '../store/claim-session.ts'
+import { type HeldJob, orderKeyOf } from '../store/claim-session.ts'
 import { bytesOf } from '../store/job-format.ts'
 import type { BatchJob, Job } from '../types/types.ts'
 import type { Attempt, AttemptContext } from './attempt.ts'
@@ -64,6 +64,7 @@ export function singleRun<Data, Result>(
     undoes: attempt.held.job.undo !== undefined,
     hasSteps: hasSteps(attempt.held.job),
     isUndoableRunning: () => attempt.steps.isUndoableRunning,
+    holdsKey: () => attempt.held.revoked === undefined && orderKeyOf(attempt.held) !== undefined,
   }
   let trace: Trace | undefined
   const run: JobRun<Data, Result> = new JobRun(job, settings, end => {

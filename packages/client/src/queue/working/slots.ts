@@ -165,6 +165,10 @@ export class Slots<Data, Result> {
     else preparing.then(emit, worker.onError)
   }
 
+  whenStopped(held: HeldJob, listener: () => void): void {
+    this.#context.revokedRuns.whenStopped(held, listener)
+  }
+
   stopBetweenSteps(): void {
     for (const run of this.#runs.values()) run.stopBetweenSteps()
   }

@@ -90,6 +90,7 @@ export class RunMachine<C extends Call> {
   /** The running functions, and the other work that a suspension would cut short. */
   #busy = 0
   #hasIgnored = false
+  #isUnwinding = false
   /** In a run that undoes the job: the rank of each undo that the handler has yet to pass. */
   readonly #undos: Map<string, number> | undefined
   readonly #isRemoved: RunSettings['isRemoved']
@@ -212,6 +213,16 @@ export class RunMachine<C extends Call> {
     return isInner || this.#abort === undefined
   }
 
+  /** Whether the promise of such a call may reject now. */
+  rejects(isInner: boolean): boolean {
+    return this.answers(isInner) || (isInner && this.#isUnwinding)
+  }
+
+  /** For an aborted run that keeps its slot: a function ends only if its inner steps fail. */
+  unwind(): void {
+    this.#isUnwinding = true
+  }
+
   /** Whether this call has an undo that is due. The handler may have repeated a failed call. */
   hasDueUndo({ name, kind }: C, stored: JobStep | undefined): boolean {
     const rank = kind === 'run' ? this.#undos?.get(name) : undefined
@@ -285,8 +296,8 @@ export class RunMachine<C extends Call> {
     if (this.#addedStep === call.name) this.#addedStep = undefined
     if (this.#open.delete(call)) this.#deferred = this.#deferred.filter(each => each !== call)
     this.#waiting.delete(call)
-    if (!this.answers(call.isInner)) this.ignored()
-    return this.answers(call.isInner)
+    if (!this.rejects(call.isInner)) this.ignored()
+    return this.rejects(call.isInner)
   }
 
   /** A step's function awaits another step, whose end therefore cannot wait for that function. */
