@@ -150,7 +150,7 @@ function sweepGroups(store: Store, from: string): void {
   store.meta.sweeps.groups = nextKey(rows)
 }
 
-/** A leader of an earlier release drops the timers of readers, whose results would stay for good. */
+/** A leader of an earlier release drops the timers of readers, so their results would stay. */
 function sweepReaders(store: Store, from: string): void {
   const rows = store.rows.under(kinds.reader, rowsPerScan, from)
   for (const [key, value] of rows) {
