@@ -1,8 +1,10 @@
 // Calls functions of glibc that Node.js does not offer. koffi aborts the process if its thread is
-// terminated while it loads or runs, so callers must be in an `uninterrupted` section.
+// terminated while it loads or runs, so callers must be in an `uninterrupted` section. A thread
+// whose termination does not wait for such a section gets no glibc.
 
 import { readFileSync } from 'node:fs'
 import { loadModule } from './load-module.ts'
+import { canDelayTermination } from './safe-worker.ts'
 
 type Call = (...values: unknown[]) => unknown
 
@@ -34,6 +36,7 @@ export function hasGlibc(maps: string): boolean {
  * undefined also if an old glibc lacks one of the `required` functions.
  */
 export function loadGlibc(required: readonly string[] = []): Glibc | undefined {
+  if (!canDelayTermination()) return undefined
   try {
     // Where musl has glibc's library names, as with Alpine's gcompat, koffi's binary loads and then
     // aborts the process.

@@ -6,9 +6,11 @@ import { errorMonitor } from 'node:events'
 import { closeSync } from 'node:fs'
 import {
   getEnvironmentData,
+  isMainThread,
   parentPort,
   setEnvironmentData,
   type Transferable,
+  threadId,
   Worker,
   type WorkerOptions,
 } from 'node:worker_threads'
@@ -20,11 +22,12 @@ import { setTimeout } from './real-time.ts'
 
 /**
  * Shared by a thread, the threads that it starts, and its parent. It holds a flag, `closed`, and
- * the number of those threads that are `inside` an uninterrupted section. The descriptors of
- * `closedWithThread` follow, each plus one.
+ * the number of those threads that are `inside` an uninterrupted section. `guardedId` is the
+ * thread's id if `canDelayTermination` holds there. The descriptors of `closedWithThread` follow,
+ * each plus one.
  */
 type Gate = Int32Array
-const [closed, inside, firstDescriptor] = [0, 1, 2]
+const [closed, inside, guardedId, firstDescriptor] = [0, 1, 2, 3]
 
 /** A broker's thread holds one lock for its directory. */
 const maxDescriptors = 14
@@ -41,6 +44,14 @@ const childGates = new Set<Gate>()
 const waitLimitMs = 1_000
 
 const section: Disposable = { [Symbol.dispose]: leave }
+
+/**
+ * False in a plain `Worker`, such as an application's own, and in all threads below it. Its
+ * `terminate()` ends them wherever they are, even inside an `uninterrupted` section.
+ */
+export function canDelayTermination(): boolean {
+  return isMainThread || ownGates.some(gate => Atomics.load(gate, guardedId) === threadId)
+}
 
 /**
  * Delays the termination of this thread until the result is disposed of. Never returns if the
@@ -100,6 +111,7 @@ export class SafeWorker extends Worker {
       setEnvironmentData(dataKey, ownGates)
     }
     this.#gate = gate
+    if (canDelayTermination()) Atomics.store(gate, guardedId, this.threadId)
     if (childGates.size === 0) process.on('exit', closeChildGates)
     childGates.add(gate)
     this.on('message', (message: unknown) => {
