@@ -48,3 +48,19 @@ test('without a definition, a module exports its error classes', async () => {
   queue.worker(new URL('../queue-handlers/listed-errors.ts', import.meta.url))
   expect(await (await queue.add('pay', 1)).waitUntilFinished()).toBe(true)
 })
+
+test('a thread holds a job whose step was renamed in the finally of a retried one', async () => {
+  await using cluster = await testCluster({ durability: 'memory' })
+  const backoff = { type: 'fixed', delay: 3_600_000 } as const
+  await using queue = await cluster.client().queue('orders', { attempts: 2, backoff })
+  queue.worker(new URL('../queue-handlers/renamed.ts', import.meta.url)).on('failed', () => {})
+  const { id } = await queue.add('order', 'charge')
+  const job = () => expect.poll(() => queue.getJob(id), { timeout: 60_000 })
+  await job().toMatchObject({ state: 'delayed' })
+  await queue.update(id, { data: 'pay' })
+  await queue.promote(id)
+  await job().toMatchObject({ held: { step: 'charge', newStep: 'pay' } })
+  await queue.update(id, { data: 'charge' })
+  await queue.retry(id)
+  await job().toMatchObject({ state: 'completed', steps: [{ value: true }, { value: 0 }] })
+}, 120_000)

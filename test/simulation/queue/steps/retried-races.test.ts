@@ -24,6 +24,17 @@ const withFlaky = (tools: Tools) =>
 const races: Record<string, (tools: Tools) => Promise<string>> = {
   'follows the step, and has a short await': afterAwait(200),
   'follows the step, and has a long await': afterAwait(10_000),
+  'has a long await after the first step of its winner': async tools => {
+    await tools.flaky()
+    const picked = tools.step.sleep('pick', 100).then(() => tools.slow(10_000))
+    return Promise.race([picked.then(() => packed(tools)), expired(tools)])
+  },
+  'has a long await, and two steps in its loser': async tools => {
+    await tools.flaky()
+    const reminded = tools.step.sleep('remind', 10).then(() => expired(tools))
+    const late = tools.slow(10_000).then(() => packed(tools))
+    return Promise.race([late, reminded])
+  },
   'has the step in its winning branch': withFlaky,
   'is won by the step itself': tools =>
     Promise.race([tools.flaky().then(() => 'ship'), expired(tools)]),
@@ -40,11 +51,10 @@ test.for(Object.entries(races))('a race that %s has one winner', ([, race]) =>
   withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
     let calls = 0
     await deploy(async step => {
-      const isRetry = calls > 0
       let failure: unknown
       const work = () => (++calls === 1 ? Promise.reject(new Error('down')) : clock.sleep(5_000))
       const flaky = () => step.run('flaky', work).catch(error => (failure = error))
-      const slow = async (ms: number) => isRetry && (await clock.sleep(ms))
+      const slow = async (ms: number) => calls > 1 && (await clock.sleep(ms))
       await act(step, await race({ step, flaky, slow }))
       await step.sleep('settle', 5_000)
       if (failure !== undefined) throw failure

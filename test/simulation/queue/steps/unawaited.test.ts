@@ -12,6 +12,16 @@ const mistakes: Record<string, Mistake> = {
     void step.run('mail', work)
     await step.sleep('nap', 3_000)
   },
+  'with a then': (step, work) => void step.run('mail', work).then(() => {}),
+  'with a then and a finally, before a wait': async (step, work) => {
+    const mailed = step.run('mail', work).then(() => {})
+    void mailed.finally(() => {})
+    await step.sleep('nap', 3_000)
+  },
+  'in the then of another': (step, work) =>
+    void step.run('first', () => 1).then(() => step.run('mail', work)),
+  'with a then, inside another step': (step, work) =>
+    step.run('outer', () => void step.run('mail', work).then(() => {})),
   'inside another step': (step, work) => step.run('outer', () => void step.run('mail', work)),
 }
 

@@ -367,12 +367,14 @@ export class HandlerSteps implements Run {
     if (!call.isInner) this.places.atStep()
     if (call.kind === 'invoke' || !call.isInner) {
       this.unawaited.unobserved.add(call)
-      onObserved(call.answer.promise, () => {
+      const observed = (): void => {
         this.unawaited.unobserved.delete(call)
         if (call.isInner || call.isSettled || runningStep(this) === undefined) return
         machine.awaitedInside()
         this.turns.next()
-      })
+      }
+      const chains = call.kind === 'run' ? this.unawaited.chains : undefined
+      onObserved(call.answer.promise, observed, chains)
     }
     if (!this.onActivity()) return this.refusal()
     if (machine.phase === 'running') this.turns.begun()

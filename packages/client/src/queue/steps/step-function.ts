@@ -66,7 +66,7 @@ export function isAbandoned(owner: object): boolean {
 /** Unless code awaits this inner step, the outer one ends with it, and fails with it. */
 export function awaitWith(outer: Running, inner: Promise<unknown>): void {
   outer.unobserved = (outer.unobserved ?? new Set()).add(inner)
-  onObserved(inner, () => outer.unobserved?.delete(inner))
+  onObserved(inner, () => outer.unobserved?.delete(inner), outer.unobserved)
 }
 
 export function warnOfInnerWait(method: string, outer: string): void {

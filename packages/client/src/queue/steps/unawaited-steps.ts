@@ -7,6 +7,8 @@ import type { StepCall } from './step-call.ts'
 export class UnawaitedSteps {
   /** The calls whose promises no code has looked at. */
   readonly unobserved: Set<StepCall> = new Set()
+  /** The same for the ends of chains of `then` and `finally` on a `step.run`. */
+  readonly chains: Set<Promise<unknown>> = new Set()
 
   /** Call when the handler has returned. Undefined if there is nothing to wait for. */
   outcome(): Promise<void> | undefined {
@@ -15,8 +17,8 @@ export class UnawaitedSteps {
       ({ kind, failure }) => kind === 'run' || (kind !== 'invoke' && failure !== undefined),
     )
     for (const call of unobserved) this.unobserved.delete(call)
-    if (unobserved.length === 0) return undefined
-    return Promise.all(unobserved.map(call => call.adopt())).then(ignore)
+    const left = [...unobserved.map(call => call.adopt()), ...this.chains]
+    return left.length === 0 ? undefined : Promise.all(left).then(ignore)
   }
 }
 

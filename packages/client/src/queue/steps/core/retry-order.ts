@@ -20,6 +20,8 @@ export class RetryOrder {
   /** The calls since the last end. `hasNew`: one of them is not from the failed attempt. */
   #reaction = { hasNew: false }
   readonly #reactions = new Map<string, { readonly hasNew: boolean }>()
+  /** The same by the `order` of the end that the calls have answered. */
+  readonly #answers = new Map<number | undefined, { readonly hasNew: boolean }>()
   readonly #hasPlaces: boolean
   #hasNewEnd = false
 
@@ -102,23 +104,26 @@ export class RetryOrder {
   }
 
   /** Call when the handler gets the end. */
-  delivered({ name }: JobStep): void {
+  delivered({ name, order }: JobStep): void {
     const retried = this.#called.get(name)
     if (retried !== undefined) this.stopWaiting(retried)
     this.#reaction = { hasNew: false }
+    this.#answers.set(order, this.#reaction)
   }
 
   /**
-   * Whether the uncalled step has won a race that this end has lost. Both began at one place after
-   * the failure, and the handler went on from the winner without the other. A new call beside the
-   * loser shows that the handler has only taken another path.
+   * Whether the uncalled step has won a race that this end has lost. Both followed the failure and
+   * were open at once, and the handler went on from the winner without the other. A new call in the
+   * place of either shows that the handler has only taken another path.
    */
   hasLostTo(winner: JobStep, end: JobStep): boolean {
-    if (!end.mayMove || winner.after !== end.after) return false
-    if (this.#reactions.get(end.name)?.hasNew) return false
     const [won, lost] = [winner.order ?? never, end.order ?? 0]
-    const isFollower = followersOfFailures(this.#steps).has(winner)
-    return isFollower && this.#steps.some(({ after = 0 }) => after >= won && after < lost)
+    if (!end.mayMove || (end.after ?? 0) >= won) return false
+    if (this.#reactions.get(end.name)?.hasNew || this.#answers.get(winner.after)?.hasNew)
+      return false
+    const followers = [...followersOfFailures(this.#steps)].map(({ name }) => name)
+    if (!followers.includes(winner.name) || !followers.includes(end.name)) return false
+    return this.#steps.some(({ after = 0 }) => after >= won && after < lost)
   }
 
   /** No end waits for this step any more, or for the movable ones that have followed it. */
