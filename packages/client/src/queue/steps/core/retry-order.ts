@@ -118,11 +118,12 @@ export class RetryOrder {
    */
   hasLostTo(winner: JobStep, end: JobStep): boolean {
     const [won, lost] = [winner.order ?? never, end.order ?? 0]
-    if (!end.mayMove || (end.after ?? 0) >= won) return false
-    if (this.#reactions.get(end.name)?.hasNew || this.#answers.get(winner.after)?.hasNew)
-      return false
-    const followers = [...followersOfFailures(this.#steps)].map(({ name }) => name)
-    if (!followers.includes(winner.name) || !followers.includes(end.name)) return false
+    const followers = followersOfFailures(this.#steps)
+    // An end that has come in this run lacks the fields of its row.
+    const loser = [...followers].findLast(({ name }) => name === end.name)
+    if (loser === undefined || !followers.has(winner) || (loser.after ?? 0) >= won) return false
+    const reactions = [this.#reactions.get(end.name), this.#answers.get(winner.after)]
+    if (reactions.some(each => each?.hasNew)) return false
     return this.#steps.some(({ after = 0 }) => after >= won && after < lost)
   }
 
