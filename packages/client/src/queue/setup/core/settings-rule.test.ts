@@ -44,7 +44,9 @@ function decide(
     case 'open':
     case 'heartbeat': {
       const since = command.number('started')
-      const by = { process: `p${since}`, since, build: command.string('build', '') || undefined }
+      const worker = command.boolean('worker') ? { isOwner: true, workerSince: since } : {}
+      const build = command.string('build', '') || undefined
+      const by = { process: `p${since}`, since, build, ...worker }
       const settings = new Map([...values()].map(([name, value]) => [name, { value, by }]))
       const definition = by.build ? { by, names: [...settings.keys()], problems: {} } : undefined
       return rule.declare(

@@ -92,9 +92,15 @@ export function declare<Value>(
     const old = declared[name]
     if (old === undefined) return next
     const isUnchanged = isSame(old.value, next.value)
-    // Jobs with keys cannot be added without the order, so any process may turn it on.
-    if (outranks(old.by, next.by))
-      return name === 'ordered' && `${next.value}` === 'true' ? { ...old, value: next.value } : old
+    if (outranks(old.by, next.by)) {
+      // Jobs with keys cannot be added without the order, so any process may turn it on.
+      if (name !== 'ordered' || `${next.value}` !== 'true' || isUnchanged) return old
+      // The owner may stop before its next heartbeat could report this.
+      const { newest } = before
+      if (newest !== undefined && newest.by.build === old.by.build)
+        sources.newest = { ...newest, problems: { ...newest.problems, [name]: orderIsKept } }
+      return { ...old, value: next.value }
+    }
     if (next.by.build === undefined) {
       // Without an answer of partition 0, the call has no time of its own.
       return isUnchanged && (old.by.isOwner || !next.by.isOwner)
