@@ -42,9 +42,8 @@ function membersOf(file: string, declaration: string): string[] {
 
 /** Converts the documented default of an option to the value that a user would pass. */
 function written(option: string, text: string): unknown {
-  const [first = text, second = ''] = text.split(/ to | within /)
+  const [first = text, second = ''] = text.split(' to ')
   if (option === 'retry') return { initialMs: written('', first), maxMs: written('', second) }
-  if (option === 'restart') return { maxRestarts: Number(first), windowMs: written('', second) }
   if (text.startsWith('`')) {
     const name = text.slice(1, -1)
     return option === 'assignors' ? [name] : name

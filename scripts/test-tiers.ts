@@ -78,7 +78,7 @@ const slowSimulations: Readonly<Record<string, readonly string[]>> = {
     'working/tenants',
   ],
   reads: ['replays'],
-  rebalances: ['patterns'],
+  rebalances: ['no-skips', 'patterns'],
   replication: ['malformed-batches'],
   schedule: ['failover'],
   share: ['poison-jobs'],

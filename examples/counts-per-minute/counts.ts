@@ -20,7 +20,7 @@ export async function openCounts(kafka: Kafka, name: string) {
 /** A record becomes a job in the transaction that commits its offset. */
 export async function feed(kafka: Kafka, topic: string, queue: string, signal: AbortSignal) {
   await using pipeline = kafka.pipeline({
-    consumer: { groupId: `${queue}-feed`, topics: [topic], key: string(), retryFor: '5m' },
+    consumer: { groupId: `${queue}-feed`, topics: [topic], key: string() },
   })
   await pipeline.run({
     signal,

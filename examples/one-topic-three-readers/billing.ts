@@ -12,7 +12,6 @@ export async function writeInvoices(kafka: Kafka): Promise<void> {
     groupId: 'billing',
     topics: [topic],
     fromBeginning: true,
-    retryFor: '5m',
     value: json(Order),
   })
   await Promise.all([

@@ -20,7 +20,6 @@ export async function updateIndex(kafka: Kafka): Promise<void> {
     groupId: 'search',
     topics: [topic],
     fromBeginning: true,
-    retryFor: '5m',
     value: json(Order),
   })
   await Promise.all([

@@ -69,6 +69,7 @@ const seededFiles: readonly Row[] = [
   ['unknown-names', 'test/simulation/jobs/unknown-names', [3, 0, 10]],
   ['deaths', 'test/simulation/deaths/simulation', [2, 0, 30]],
   ['rebalances', 'test/simulation/rebalances/patterns', [5, 0, 24]],
+  ['no-skips', 'test/simulation/rebalances/no-skips', [3, 0, 24]],
   ['handler-failures', 'test/simulation/handler-failures/handler-failures', [4, 0, 30]],
   ['warnings', 'test/simulation/warnings/warnings', [2, 0, 20]],
   ['service-lifecycle', 'packages/cluster/src/service/core/lifecycle', [3_001, 0, 30_000]],

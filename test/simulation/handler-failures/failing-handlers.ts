@@ -108,7 +108,7 @@ export async function runFailingHandlers(seed: number): Promise<void> {
     await kafka.producer({ deliveryTimeoutMs: 600_000 }).send({ topic: 'in', messages })
     for (const name of ['a', 'b']) {
       world.program(name, async ({ client, clock }) => {
-        // An outage can end a pipeline, whose transactions are subject to `restart`.
+        // An outage can end a pipeline, whose transactions are subject to `retryFor`.
         for (;;) await consume(client(), seed, ledger).catch(() => clock.sleep(500))
       })
     }

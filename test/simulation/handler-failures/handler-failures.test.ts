@@ -213,7 +213,9 @@ test(
   scene([['bad']], async ({ kafka }) => {
     const run = (options = {}) =>
       kafka.consumer({ ...plain, ...options }).run({ eachMessage: handlerOf([]) })
-    await expect(run()).rejects.toThrow(/6 times.*attempts and deadLetterTopic.*defineTopic/)
+    await expect(run({ restart: {} })).rejects.toThrow(
+      /6 times.*attempts and deadLetterTopic.*defineTopic/,
+    )
     await expect(run({ attempts: 7 })).rejects.toThrow(/attempt \(7\).*set deadLetterTopic/)
   }),
 )

@@ -5,11 +5,7 @@ import { demand } from '../violation.ts'
 import { keyOf } from './patterns.ts'
 
 /** Wraps the hooks of one consumer, and adds each call that is out of order to `problems`. */
-export function watched(
-  hooks: RebalanceHooks,
-  problems: string[],
-  retries = false,
-): RebalanceHooks {
+export function watched(hooks: RebalanceHooks, problems: string[]): RebalanceHooks {
   if (hooks.onPartitionsAssigned === undefined) return {}
   const states = new Map<string, string>()
   const wrap =
@@ -17,7 +13,7 @@ export function watched(
     async (partitions: readonly TopicPartition[], context: { signal: AbortSignal }) => {
       for (const key of partitions.map(keyOf)) {
         const state = states.get(key) ?? 'free'
-        const isRetry = retries && state === `failed ${name}`
+        const isRetry = state === `failed ${name}`
         if (!from.includes(state) && !isRetry)
           problems.push(`${name} for ${key}, which is ${state}`)
         states.set(key, `in ${name}`)

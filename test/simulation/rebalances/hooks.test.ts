@@ -53,21 +53,24 @@ describe.each(['classic', 'consumer'] as const)('with the %s protocol', groupPro
       expect([second.assignment().length, handler.mock.calls.length]).toEqual([2, 0])
     }))
 
-  test.each(failures)('a revocation that %s loses all partitions', (_, onPartitionsRevoked, text) =>
-    scene(2, async ({ kafka, send, committed }) => {
-      await Promise.all([send(0, 3), send(1, 3)])
-      for (const isClosing of [true, false]) {
-        const lost: number[] = []
-        const hooks = { onPartitionsRevoked, onPartitionsLost: numbersInto(lost) }
-        const consumer = kafka.consumer({ ...options, ...hooks })
-        const failure = consumer.run({ eachMessage }).catch(error => error.message)
-        await consumer.caughtUp()
-        if (isClosing) await expect(consumer.close()).rejects.toThrow(text)
-        else await kafka.consumer(options).joined()
-        expect(await failure).toMatch(text)
-        expect([lost.sort(), await committed()]).toEqual([[0, 1], {}])
-      }
-    }),
+  test.each(failures)(
+    'a revocation that %s loses all partitions',
+    (how, onPartitionsRevoked, text) =>
+      scene(2, async ({ kafka, send, committed }) => {
+        await Promise.all([send(0, 3), send(1, 3)])
+        // In a rebalance, one that hangs loses only its own partitions: see outages.test.ts.
+        for (const isClosing of how === 'hangs' ? [true] : [true, false]) {
+          const lost: number[] = []
+          const hooks = { onPartitionsRevoked, onPartitionsLost: numbersInto(lost) }
+          const consumer = kafka.consumer({ ...options, ...hooks, retryFor: '5s' })
+          const failure = consumer.run({ eachMessage }).catch(error => error.message)
+          await consumer.caughtUp()
+          if (isClosing) await expect(consumer.close()).rejects.toThrow(text)
+          else await kafka.consumer(options).joined()
+          expect(await failure).toMatch(text)
+          expect([lost.sort(), await committed()]).toEqual([[0, 1], {}])
+        }
+      }),
   )
 })
 
@@ -77,6 +80,7 @@ test.each(failures)('an assignment hook that %s delivers and commits nothing', (
     const [handler, onPartitionsRevoked, onPartitionsLost] = [vi.fn(), vi.fn(), vi.fn()]
     const consumer = kafka.consumer({
       ...base,
+      retryFor: '5s',
       onPartitionsRevoked,
       onPartitionsLost,
       onPartitionsAssigned() {

@@ -2,7 +2,6 @@
 
 import { type Kafka, KafkaError, type TopicPartition } from '@klamm/client'
 import { describe, expect, test, vi } from 'vitest'
-import { SimLogger } from '../../../packages/sim/src/logger.ts'
 import { base, never, scene } from './scene.ts'
 
 type Scene = Parameters<Parameters<typeof scene>[1]>[0]
@@ -40,7 +39,8 @@ describe.each(Object.entries(ways))('%s on twelve partitions', (_, consume) => {
   test.each([
     [{}, 100, undefined],
     [{}, 1_500, undefined],
-    [{}, 60_000, /threw 6 times, exceeding restart.maxRestarts.*set the consumer option retryFor/],
+    [{}, 60_000, undefined],
+    [{ restart: {} }, 60_000, /threw 6 times, exceeding restart.maxRestarts/],
     [{ retryFor: '1m' }, 59_000, undefined],
     [{ retryFor: '1m' }, 65_000, /retryFor of 60000 ms: connection refused/],
     [{ retryFor: Infinity }, 100_000, undefined],
@@ -79,6 +79,16 @@ test.each([
     expect([outcome, Object.keys(await at.committed()).length]).toEqual([{}, 12])
   }),
 )
+
+test('by default, a handler that keeps failing ends the consumer after five minutes', () =>
+  scene(1, async at => {
+    await at.send(0, 1)
+    const outcome = outcomeOf(at.kafka.consumer(base).run({ eachMessage: database(at, 1e9) }))
+    await at.sleep(299_000)
+    expect(outcome).toEqual({})
+    await at.sleep(10_000)
+    expect(outcome.error).toMatch(/300000 ms: connection refused.*attempts and deadLetterTopic/)
+  }))
 
 test('the time of retryFor starts again after progress', () =>
   scene(1, async at => {
@@ -156,7 +166,6 @@ describe.each(['classic', 'consumer'] as const)('with the %s protocol', groupPro
       const join = () => {
         const consumer = at.kafka.consumer({
           ...options,
-          retryFor: '1m',
           onPartitionsAssigned: () => query(),
           onPartitionsRevoked: () => query(),
           onPartitionsLost: partitions => lost.push(...partitions),
@@ -246,16 +255,13 @@ describe.each(['classic', 'consumer'] as const)('with the %s protocol', groupPro
     }))
 })
 
-describe.each(['consumer', 'pipeline'])('the signal of the run of a %s', kind => {
-  /** The handler takes 40 s, unless its own signal aborts. `run` is stopped after 10 s. */
-  async function stopped(at: Scene, options: object) {
+test.each(['consumer', 'pipeline'])('the signal of run acts as stop or close of a %s', kind =>
+  scene(1, async at => {
     await fill(at, 1)
-    using warn = vi.spyOn(SimLogger.prototype, 'warn')
     const [stop, { clock }] = [new AbortController(), at.world]
     const runner =
       kind === 'consumer' ? at.kafka.consumer(base) : at.kafka.pipeline({ consumer: base })
     const running = runner.run({
-      ...options,
       signal: stop.signal,
       eachMessage: (_, { signal }) => clock.sleep(40_000, signal),
     })
@@ -263,53 +269,17 @@ describe.each(['consumer', 'pipeline'])('the signal of the run of a %s', kind =>
     const beganMs = clock.monotonicMs()
     stop.abort()
     await running
-    const hasWarned = warn.mock.calls.some(([text]) => text.includes('pass abortHandlers'))
-    return {
-      isQuick: clock.monotonicMs() - beganMs <= (kind === 'consumer' ? 1_000 : 10_000),
-      hasWarned,
-      done: await at.committed(),
-    }
-  }
-
-  test('acts as stop or close with abortHandlers', () =>
-    scene(1, async at => {
-      const result = await stopped(at, { abortHandlers: true })
-      expect(result).toEqual({ isQuick: true, hasWarned: false, done: {} })
-    }))
-
-  test('lets a handler finish without that option, and warns of a long wait', () =>
-    scene(1, async at => {
-      expect(await stopped(at, {})).toEqual({ isQuick: false, hasWarned: true, done: { 0: 1 } })
-    }))
-})
-
-test.each([true, false])('close keeps its timeout in a pipeline with abortHandlers %s', option =>
-  scene(1, async at => {
-    await fill(at, 1)
-    using warn = vi.spyOn(SimLogger.prototype, 'warn')
-    const pipeline = at.kafka.pipeline({ consumer: base })
-    const running = pipeline.run({ abortHandlers: option, eachMessage: () => at.sleep(25_000) })
-    await at.sleep(10_000)
-    await Promise.all([pipeline.close({ timeoutMs: 60_000 }), running])
-    expect(await at.committed()).toEqual({ 0: 1 })
-    expect(warn.mock.calls.map(([text]) => text).join()).not.toContain('abortHandlers')
+    expect(clock.monotonicMs() - beganMs).toBeLessThanOrEqual(kind === 'consumer' ? 1_000 : 10_000)
+    expect(await at.committed()).toEqual({})
   }),
 )
 
-test('a batch whose handler watches its signal is finished and committed after that of run', () =>
+test('close keeps its timeout in a pipeline', () =>
   scene(1, async at => {
-    await at.send(0, 3)
-    const [stop, seen] = [new AbortController(), [] as number[]]
-    await at.kafka.consumer(base).run({
-      signal: stop.signal,
-      async eachBatch(batch, { signal }) {
-        for (const { offset } of batch) {
-          if (signal.aborted) return
-          seen.push(offset)
-          await at.sleep(100)
-          stop.abort()
-        }
-      },
-    })
-    expect([seen, await at.committed()]).toEqual([[0, 1, 2], { 0: 3 }])
+    await fill(at, 1)
+    const pipeline = at.kafka.pipeline({ consumer: base })
+    const running = pipeline.run({ eachMessage: () => at.sleep(25_000) })
+    await at.sleep(10_000)
+    await Promise.all([pipeline.close({ timeoutMs: 60_000 }), running])
+    expect(await at.committed()).toEqual({ 0: 1 })
   }))

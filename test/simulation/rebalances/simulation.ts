@@ -43,7 +43,6 @@ export async function runPattern(
   const faults = hasFaults ? (['killProcess', 'freeze', 'isolate'] as const) : []
   const timing = seed % 2 === 1 && { sessionTimeoutMs: 6_000, heartbeatIntervalMs: 1_000 }
   const common = { groupId: 'g', topics, fromBeginning: true, groupProtocol, ...timing } as const
-  const retrying = hasOutages && { retryFor: '2m' }
   const endings: string[] = []
   const [db, sent, problems] = [new Database(), [] as string[], [] as string[]]
   await simulate({ seed, aim: false, brokers: 1, faults, config, limit: '30m' }, async world => {
@@ -70,8 +69,8 @@ export async function runPattern(
             signal: stop.signal,
             roundTrip: () => clock.sleep(200).then(checkDatabase),
             consumer(own) {
-              const hooks = watched(own, problems, hasOutages)
-              return client().consumer({ ...common, ...retrying, ...own, ...hooks })
+              const hooks = watched(own, problems)
+              return client().consumer({ ...common, ...own, ...hooks })
             },
           })
           await running.catch((error: unknown) => {

@@ -46,15 +46,13 @@ test(
   }),
 )
 
-test.each([
-  [false, /skipped 1000 messages of t-0: 990 of them still exist, which fromBeginning: true/],
-  [true, /skipped 10 messages of t-0: they were deleted/],
-])('skipped messages are counted, with fromBeginning: %s', (fromBeginning, line) =>
+test.each([false, true])('deleted messages are counted, with fromBeginning: %s', fromBeginning =>
   scene(1_000, async (kafka, after) => {
     const at = (offset: number) => ({ topic: 't', partitions: [{ partition: 0, offset }] })
     await kafka.admin().setOffsets({ groupId: 'g', ...at(0) })
     await kafka.admin().deleteTopicRecords(at(10))
     void kafka.consumer({ ...member, fromBeginning }).run({ eachMessage })
+    const line = /skipped 10 messages of t-0: they were deleted, and it continues at the oldest/
     expect(await after(10_000)).toContainEqual(expect.stringMatching(line))
   })(),
 )

@@ -43,12 +43,16 @@ export interface ConsumerOptions<K = Buffer, V = Buffer>
    */
   readonly partitions?: readonly TopicPartition[] | 'all' | undefined
   /**
-   * Where to start when there is no committed offset or the offset is out of range, like Kafka's
-   * `auto.offset.reset`: `true` for earliest, `false` for latest, or `none` to fail with
-   * ERR_NO_OFFSET or OFFSET_OUT_OF_RANGE. A function chooses per topic. Default: `false`, as in
-   * KafkaJS.
+   * Where a group begins at its first start: `true` for the oldest message, `false` for the end. A
+   * function chooses per topic. Later, a partition whose offset is missing or out of range is read
+   * from its oldest message. Only an explicit `false` also starts at the end of a topic that is
+   * added to `topics` by name. `none` fails with ERR_NO_OFFSET or OFFSET_OUT_OF_RANGE instead.
+   * Default: the end.
    */
-  readonly fromBeginning?: FromBeginning | ((topic: string) => FromBeginning) | undefined
+  readonly fromBeginning?:
+    | FromBeginning
+    | ((topic: string) => FromBeginning | undefined)
+    | undefined
   /**
    * The group protocol. With `consumer` (KIP-848) the coordinator assigns the partitions, and sets
    * the session timeout and the heartbeat interval. Default: `classic`.
@@ -123,15 +127,13 @@ export interface ConsumerOptions<K = Buffer, V = Buffer>
   readonly deadLetterTopic?: string | undefined
   /**
    * How long a handler or rebalance hook that keeps throwing is retried before `run` rejects: ms, a
-   * text such as `'5m'`, or Infinity. Set it above the longest outage of your database. It replaces
-   * `restart`. Default: none, so `restart` applies to handlers, and hooks are not retried.
+   * text such as `'5m'`, or Infinity. Default: 5 minutes.
    */
   readonly retryFor?: number | string | undefined
   /**
-   * Retry limit for handlers that throw. The message is redelivered after a backoff; `run` rejects
-   * after more than `maxRestarts` failures of one partition within `windowMs`, or immediately on a
-   * KafkaError that is `fatal`. Default: 5 within 60 s. With `attempts`, a message's failures do
-   * not count.
+   * Limits the retries of handlers by count, in place of `retryFor`: `run` rejects after more than
+   * `maxRestarts` (5) failures of one partition within `windowMs` (60 s). With `attempts`, a
+   * message's failures do not count. Default: none.
    */
   readonly restart?: { readonly maxRestarts?: number; readonly windowMs?: number } | undefined
   /** Whether the broker may auto-create topics that are subscribed to by name. Default: `false`. */
@@ -146,6 +148,8 @@ export interface ResolvedConsumerOptions<K, V> {
   readonly topics: readonly (string | RegExp)[]
   readonly partitions: readonly TopicPartition[] | 'all' | undefined
   readonly resetPolicy: (topic: string) => ResetPolicy
+  /** Whether the program has set `fromBeginning: false` for the topic. */
+  readonly asksForEnd: (topic: string) => boolean
   readonly groupProtocol: GroupProtocol
   readonly groupRemoteAssignor: string | undefined
   readonly groupInstanceId: string | undefined
@@ -169,9 +173,8 @@ export interface ResolvedConsumerOptions<K, V> {
   readonly handling: Handling
   readonly hooks: RebalanceHooks | undefined
   readonly allowQueueTopics: boolean
-  readonly retryForMs: number | undefined
-  readonly maxRestarts: number
-  readonly restartWindowMs: number
+  readonly retryForMs: number
+  readonly restart: { readonly maxRestarts: number; readonly windowMs: number } | undefined
   readonly allowAutoTopicCreation: boolean
 }
 
@@ -182,7 +185,8 @@ export interface ResolvedConsumerOptions<K, V> {
 export function resolveConsumerOptions<K, V>(
   options: ConsumerOptions<K, V>,
 ): ResolvedConsumerOptions<K, V> {
-  const { groupId, partitions, topics = [], fromBeginning = false } = options
+  const { groupId, partitions, topics = [], fromBeginning, restart } = options
+  const startOf = typeof fromBeginning === 'function' ? fromBeginning : () => fromBeginning
   if (groupId === undefined && partitions === undefined) {
     throw invalid('groupId or partitions must be set')
   }
@@ -201,9 +205,8 @@ export function resolveConsumerOptions<K, V>(
     groupId,
     topics,
     partitions,
-    resetPolicy: topic => {
-      return policyOf(typeof fromBeginning === 'function' ? fromBeginning(topic) : fromBeginning)
-    },
+    resetPolicy: topic => policyOf(startOf(topic)),
+    asksForEnd: topic => startOf(topic) === false,
     groupProtocol,
     groupRemoteAssignor: options.groupRemoteAssignor,
     groupInstanceId: options.groupInstanceId,
@@ -226,14 +229,16 @@ export function resolveConsumerOptions<K, V>(
     hooks: resolveHooks(options),
     allowQueueTopics: options.allowQueueTopics === true,
     retryForMs: retryForMsOf(options),
-    maxRestarts: options.restart?.maxRestarts ?? 5,
-    restartWindowMs: options.restart?.windowMs ?? 60_000,
+    restart: restart && {
+      maxRestarts: restart.maxRestarts ?? 5,
+      windowMs: restart.windowMs ?? 60_000,
+    },
     allowAutoTopicCreation: options.allowAutoTopicCreation ?? false,
   }
 }
 
-function retryForMsOf<K, V>({ retryFor, restart }: ConsumerOptions<K, V>): number | undefined {
-  if (retryFor === undefined) return undefined
+function retryForMsOf<K, V>({ retryFor, restart }: ConsumerOptions<K, V>): number {
+  if (retryFor === undefined) return 5 * 60_000
   if (restart !== undefined) throw invalid('retryFor replaces restart: set only one of them')
   return retryFor === Infinity ? retryFor : msOf('retryFor', retryFor, 0)
 }
@@ -297,7 +302,7 @@ function checkGroupProtocol<K, V>(options: ConsumerOptions<K, V>): GroupProtocol
   return groupProtocol
 }
 
-function policyOf(fromBeginning: FromBeginning): ResetPolicy {
+function policyOf(fromBeginning: FromBeginning | undefined): ResetPolicy {
   if (fromBeginning === 'none') return 'none'
   return fromBeginning ? 'earliest' : 'latest'
 }

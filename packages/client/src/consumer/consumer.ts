@@ -39,10 +39,6 @@ import { type PartitionOverrides, Pauses, type TopicPartitions } from './partiti
 import { CloseDeadlines, closeTimeoutMs, finishOtherHandlers } from './shutdown.ts'
 import { consumerCommitter } from './transaction-committer.ts'
 
-const stillRunningText =
-  'the signal of run has aborted, but a handler has not returned: to limit this wait, as close ' +
-  'does, pass abortHandlers: true to run'
-
 /** Options of a call that can be aborted. */
 export interface SignalOptions {
   readonly signal?: AbortSignal | undefined
@@ -141,20 +137,10 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     }
     const engine = this.#begin(limits)
     const abort = new AbortController()
-    const ended = new AbortController()
     const onEnd = (): void => abort.abort()
     const onAbort = (): void => {
-      // The loop has to outlast the caller's signal to deliver partial batches.
-      if (limits?.maxWaitMs) return void this.#stopWithin(closeTimeoutMs)
-      abort.abort()
       // A `stop` or `close` that is in progress has its own timeout.
-      if (this.#stopped !== undefined) return
-      if (options.abortHandlers) return void this.#stopWithin(closeTimeoutMs)
-      const { clock, log } = engine.core.env
-      void clock.sleep(closeTimeoutMs, ended.signal).then(
-        () => log.warn(stillRunningText),
-        () => {},
-      )
+      if (this.#stopped === undefined) void this.#stopWithin(closeTimeoutMs)
     }
     const { signal } = options
     try {
@@ -186,7 +172,6 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       engine.deliveryEnd.signal.removeEventListener('abort', onEnd)
       signal?.removeEventListener('abort', onAbort)
       abort.abort()
-      ended.abort()
       engine.setBatchLimits(undefined)
       this.#isConsuming = false
     }
@@ -197,8 +182,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /**
    * Iterates over the messages of all assigned partitions. Requesting the next message marks the
-   * previous one as processed. Leaving the loop does not mark the current message, which is
-   * therefore redelivered unless it was committed.
+   * previous one as processed. Leaving the loop or aborting `signal` does not mark the current
+   * message, which is therefore redelivered unless it was committed.
    */
   messages(options: SignalOptions = {}): AsyncIterableIterator<Message<K, V>, undefined> {
     return this.#stream(engine => messageSource(engine.delivery), options)

@@ -213,6 +213,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   async subscribe(topics: readonly (string | RegExp)[]): Promise<void> {
     const { signal } = this.core.scope
     await this.#subscription.update(topics, this.options.allowAutoTopicCreation, signal)
+    await this.#findNewPartitions(false, signal)
     this.#noteTopics()
     this.group?.subscribe(this.#subscription.topics)
     this.#updateManualAssignment()
@@ -370,9 +371,10 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     const options = this.options as ResolvedConsumerOptions<unknown, unknown>
     const { groupId, partitions } = options
     if (groupId === undefined || partitions !== undefined) return undefined
-    const { newPartitions } = this.#subscription
-    const Driver = options.groupProtocol === 'consumer' ? ConsumerDriver : ClassicDriver
-    return new Driver(this.core, options, groupId, this.listener, newPartitions)
+    const { core, listener } = this
+    if (options.groupProtocol === 'consumer')
+      return new ConsumerDriver(core, options, groupId, listener)
+    return new ClassicDriver(core, options, groupId, listener, this.#subscription.newPartitions)
   }
 
   #openStartOffsets(): StartOffsets {
@@ -386,7 +388,10 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
       fetcher: this.driver.fetcher,
       newPartitions: this.#subscription.newPartitions,
       ownedOf: fetch => this.#ownedOf(fetch),
-      onUncommitted: owned => this.committer?.startCommits?.add(owned),
+      onUncommitted: fetch => {
+        const owned = this.#ownedOf(fetch)
+        if (owned !== undefined) this.committer?.startCommits.add(owned)
+      },
       onProgress: fetch => this.#onProgress(fetch),
       onDone: () => this.driver.poll(),
       onFailed: error => this.failed(error),
@@ -394,7 +399,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   }
 
   async #start(signal: AbortSignal): Promise<void> {
-    const { env, options, metadata } = this.core
+    const { env, options } = this.core
     const subscription = this.#subscription
     const isRetriable = (error: unknown) => KafkaError.is(error) && error.retriable
     try {
@@ -407,21 +412,29 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
       this.failed(error)
       return
     }
+    await this.#findNewPartitions(true, signal)
     if (this.stopping.signal.aborted) return
     this.#noteTopics()
     if (this.group !== undefined) {
       this.group.start(subscription.topics)
       return
     }
-    if (this.options.partitions === 'all') {
-      const topics = [...subscription.topics].flatMap(name => metadata.cached(name) ?? [])
-      const history = new PartitionHistory(this.core, this.options, subscription.newPartitions)
-      await history.compare(topics, signal)
-      if (this.stopping.signal.aborted) return
-    }
     this.#isManuallyAssigned = true
     this.#updateManualAssignment()
     this.waiters.check()
+  }
+
+  /** This has to precede the assignment, whose start offsets would change the picture. */
+  async #findNewPartitions(isStart: boolean, signal: AbortSignal): Promise<void> {
+    const { core, options } = this
+    if (Array.isArray(options.partitions)) return
+    const subscription = this.#subscription
+    const topics = [...subscription.topics].flatMap(name => core.metadata.cached(name) ?? [])
+    // The program has asked for the end of a topic that it adds while the consumer runs.
+    const asksForEnd = (topic: string): boolean =>
+      !isStart || (subscription.hasName(topic) && options.asksForEnd(topic))
+    const history = new PartitionHistory(core, options, subscription.newPartitions)
+    await history.compare(topics, asksForEnd, signal)
   }
 
   #noteTopics(): void {
@@ -457,7 +470,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   #onProgress(fetch: FetchPartition): void {
     const partition = this.#ownedOf(fetch)
     if (partition !== undefined) this.delivery.ready(partition)
-    this.committer?.startCommits?.check()
+    this.committer?.startCommits.check()
     this.waiters.check()
   }
 
@@ -471,7 +484,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     for (const { fetch } of this.owned.values()) {
       if (fetch.isHeld || !fetch.hasPosition) return false
     }
-    return this.committer?.startCommits?.isSettled ?? true
+    return this.committer?.startCommits.isSettled ?? true
   }
 
   #taskFailed(task: string, error: unknown): void {

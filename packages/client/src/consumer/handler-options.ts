@@ -10,7 +10,7 @@ export interface ConsumerHandlerOptions {
   /**
    * How often `run` tries each message, from 1 to Infinity. After the last attempt, or an
    * `UnrecoverableError`, a consumer writes the message to `deadLetterTopic`, and fails if it has
-   * none. A share consumer rejects the message. Default: none, so `restart` or the share group's
+   * none. A share consumer rejects the message. Default: none, so `retryFor` or the share group's
    * delivery limit applies.
    */
   readonly attempts?: number | undefined

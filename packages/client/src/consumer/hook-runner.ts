@@ -19,7 +19,7 @@ interface Dependencies<K, V> {
   readonly core: ClientCore
   readonly hooks: RebalanceHooks
   readonly timeoutMs: number
-  readonly retryForMs: number | undefined
+  readonly retryForMs: number
   readonly start: (partitions: Owned<K, V>) => void
   readonly commit: (partitions: Owned<K, V>) => Promise<void>
   /** `isHarmless`: it is enough that the hook's partitions are lost, which happens anyway. */
@@ -46,7 +46,7 @@ export class HookRunner<K, V> {
   readonly #calls = new Map<OwnedPartition<K, V>, Call<K, V>>()
   /** By `topic-partition`: resolves when `onPartitionsLost` has ended. */
   readonly #losses = new Map<string, Promise<void>>()
-  /** Under `retryFor`: the last `onPartitionsRevoked`, which may still run after its timeout. */
+  /** The last `onPartitionsRevoked`, which may still run after its timeout. */
   readonly #flushes = new WeakMap<OwnedPartition<K, V>, Promise<void>>()
   readonly #closing = new AbortController()
 
@@ -141,7 +141,7 @@ export class HookRunner<K, V> {
     onReturned: (handled: Owned<K, V>) => void,
   ): Promise<void> {
     if (partitions.length === 0) return
-    const { core, timeoutMs, retryForMs = 0 } = this.#deps
+    const { core, timeoutMs, retryForMs } = this.#deps
     const [abort, ended] = [new AbortController(), Promise.withResolvers<void>()]
     const call: Call<K, V> = { name, partitions, abort, ended }
     for (const partition of partitions) this.#calls.set(partition, call)
@@ -149,7 +149,7 @@ export class HookRunner<K, V> {
       handled => void (this.#end(call) && onReturned(handled)),
       (error: unknown) => void (this.#end(call) && this.#threw(call, error)),
     )
-    if (name === 'onPartitionsRevoked' && this.#deps.retryForMs !== undefined) {
+    if (name === 'onPartitionsRevoked') {
       for (const partition of partitions) this.#flushes.set(partition, returned)
     }
     // Only a revocation keeps the group waiting. Others have the usual time for their last retry.
@@ -165,7 +165,7 @@ export class HookRunner<K, V> {
     else this.#timeOut(call)
   }
 
-  /** Calls the hook, and with `retryFor` calls it again until it succeeds or is not needed. */
+  /** Calls the hook, and again until it succeeds, is not needed, or has failed for `retryFor`. */
   async #invoke(call: Call<K, V>): Promise<Owned<K, V>> {
     const { core, hooks, retryForMs, commit } = this.#deps
     const { clock, log, random } = core.env
@@ -180,7 +180,7 @@ export class HookRunner<K, V> {
         await hooks[name]?.(toTopicPartitions(own), context as never)
         return own
       } catch (error) {
-        if (retryForMs === undefined || isNeedless(call, error)) throw error
+        if (isNeedless(call, error)) throw error
         call.thrown = error
         firstMs ??= clock.monotonicMs()
         const policy = { retryForMs, backoff: core.options.retry }
@@ -220,8 +220,7 @@ export class HookRunner<K, V> {
         : `it did not return in time; shorten it, or raise ${limits}`
     const error = errorOf(call, why, call.thrown)
     call.abort.abort(error)
-    const { retryForMs, onFailed } = this.#deps
-    onFailed(error, call.name, retryForMs !== undefined && call.name === 'onPartitionsRevoked')
+    this.#deps.onFailed(error, call.name, call.name === 'onPartitionsRevoked')
   }
 
   #abortNeedless(changed: Owned<K, V>): void {

@@ -42,13 +42,15 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
   committedSeekEpoch = -1
   /** The position when this consumer last owned the partition; -1 if there is no such position. */
   earlierPosition = -1
+  /** Nothing is delivered until the start offset is committed; see `StartCommits`. */
+  awaitsStartCommit = false
   /** Whether the partition is in the `Delivery` queue. */
   isQueued = false
   /** After a handler throws, delivery is blocked until this timer fires. */
   backoff: Timer | undefined
   /**
-   * Under `retryFor`: how often, and since which monotonic time, the handler has failed at one
-   * position. A pause forgets them, because nothing is retried during it.
+   * How often, and since which monotonic time, the handler has failed at one position. A
+   * pause forgets them, because nothing is retried during it.
    */
   failures: Readonly<Record<'position' | 'count' | 'firstMs', number>> | undefined
   /** How often the partition has been given to a handler or an iterator. */
@@ -99,7 +101,7 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
 
   get isDeliverable(): boolean {
     const isOwned = this.state === 'active' || (this.#isInLastBatch && this.state === 'revoking')
-    return isOwned && !this.fetch.isPaused && !this.fetch.isHeld
+    return isOwned && !this.fetch.isPaused && !this.fetch.isHeld && !this.awaitsStartCommit
   }
 
   /** Whether automatic commits have to wait for a rebalance hook. */

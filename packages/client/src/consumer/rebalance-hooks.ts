@@ -19,9 +19,9 @@ export interface RevocationContext extends RebalanceContext {
 type Hook<Context> = (partitions: readonly TopicPartition[], context: Context) => any
 
 /**
- * Functions that a consumer awaits when its partitions change, while the others continue. If one
- * throws or outlasts `rebalanceTimeoutMs`, the consumer stops with ERR_HANDLER. With `retryFor`, a
- * hook that throws is called again, so it must be safe to repeat.
+ * Functions that a consumer awaits when its partitions change, while the others continue. A hook
+ * that throws is called again, so it must be safe to repeat. If it fails for all of `retryFor`, the
+ * consumer stops with ERR_HANDLER.
  */
 export interface RebalanceHooks {
   /** Runs before any message of these partitions is delivered. Load state and `seek` here. */

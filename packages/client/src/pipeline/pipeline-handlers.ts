@@ -24,8 +24,8 @@ export interface PipelineHandlers<K = Buffer, V = Buffer, OutK = RawData, OutV =
   readonly eachBatch?:
     | ((batch: Batch<K, V>, output: PipelineOutput<OutK, OutV>) => unknown)
     | undefined
-  /** Closes the pipeline when aborted. Without `abortHandlers`, handlers finish first. */
+  /** Aborting it is the same as calling `close()`. */
   readonly signal?: AbortSignal | undefined
-  /** Whether `signal` acts as `close()` does, which waits at most 10 s. Default: `false`. */
+  /** @internal Has no effect. */
   readonly abortHandlers?: boolean | undefined
 }

@@ -116,7 +116,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
 
   /**
    * Processes messages until the pipeline is closed. If a transaction fails, its messages are
-   * redelivered, as often as the consumer's `restart` or `attempts` allows. Rejects on a fatal
+   * redelivered, as far as the consumer's `retryFor` or `attempts` allows. Rejects on a fatal
    * error, which closes the pipeline; a new pipeline resumes exactly at the committed offsets.
    */
   async run(handlers: PipelineHandlers<K, V, OutK, OutV>): Promise<void> {
@@ -145,7 +145,6 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
         eachBatch: (batch, context) => processor.process(batch, context),
         eachBatchAutoResolve: false,
         signal: this.#closing.signal,
-        abortHandlers: handlers.abortHandlers,
         [reportsGaps]: true,
         [isTransactionFailure]: () => processor.isTransactionFailure,
       }

@@ -22,6 +22,14 @@ interface AutoCommitOptions {
   readonly partitions: () => Iterable<PartitionProgress>
 }
 
+/**
+ * Whether a failed commit may succeed later. `Commits` has already retried
+ * UNKNOWN_TOPIC_OR_PARTITION for long enough to conclude that the topic was deleted.
+ */
+export function mayPass({ retriable, code }: KafkaError): boolean {
+  return retriable && code !== 'UNKNOWN_TOPIC_OR_PARTITION'
+}
+
 export class AutoCommit {
   readonly #commits: Commits
   readonly #options: AutoCommitOptions
@@ -79,9 +87,7 @@ export class AutoCommit {
         return
       } catch (error) {
         if (!KafkaError.is(error)) throw error
-        // Do not retry UNKNOWN_TOPIC_OR_PARTITION: `Commits` has already retried it for long enough
-        // to conclude that the topic was deleted.
-        if (error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') continue
+        if (mayPass(error)) continue
         const message = 'offset commit failed: uncommitted messages will be redelivered'
         this.#options.log.warn(message, { error })
         return

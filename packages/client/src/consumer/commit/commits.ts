@@ -42,6 +42,7 @@ interface PendingCommit {
   readonly requestedAtMs: number
   /** The error of the last attempt. */
   error: unknown
+  isDiscarded?: boolean
   readonly done: PromiseWithResolvers<void>
 }
 
@@ -78,7 +79,8 @@ export class Commits {
   /**
    * Resolves when all offsets are committed. Rejects with the first error that retries do not
    * resolve within a minute, or with ILLEGAL_GENERATION if a partition is revoked meanwhile. An
-   * offset of a topic that has been re-created is discarded, and counts as committed.
+   * offset of a consumed topic that has been deleted or re-created is discarded, and counts as
+   * committed.
    */
   async commit(
     offsets: readonly TopicOffset[],
@@ -251,7 +253,8 @@ export class Commits {
         succeed(pending)
         continue
       }
-      if (this.#isObsolete(pending)) {
+      if (this.#isObsolete(pending) || this.#wasConsumedAndDeleted(error, pending)) {
+        pending.isDiscarded = true
         pending.done.resolve()
         continue
       }
@@ -278,6 +281,12 @@ export class Commits {
    */
   #isTopicDeleted(error: ErrorName, { requestedAtMs }: PendingCommit): boolean {
     return error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#nowMs - requestedAtMs >= unknownTopicMs
+  }
+
+  /** Its offsets have gone with the topic. A rejection would only disturb the other topics. */
+  #wasConsumedAndDeleted(error: ErrorName, pending: PendingCommit): boolean {
+    const isGone = this.#options.core.metadata.cached(pending.at.topic) === undefined
+    return pending.owner !== undefined && isGone && this.#isTopicDeleted(error, pending)
   }
 
   #onNoResponse(batch: ReadonlyMap<string, PendingCommit>, thrown: KafkaError): void {
@@ -315,7 +324,7 @@ export class Commits {
   #report(batch: ReadonlyMap<string, PendingCommit>, error: unknown): void {
     const { core, events, groupId } = this.#options
     const offsets = [...batch.values()]
-      .filter(pending => !this.#isObsolete(pending))
+      .filter(pending => !pending.isDiscarded && !this.#isObsolete(pending))
       .map(({ at: { topic, partition, offset } }) => ({ topic, partition, offset }))
     if (offsets.length === 0) return
     if (error === undefined) core.problem.of(`committing for group ${groupId}`).succeeded()

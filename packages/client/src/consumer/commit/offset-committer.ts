@@ -8,6 +8,7 @@ import { zeroUuid } from '@klamm/base'
 import type { ClientCore } from '../../core.ts'
 import type { Assignment } from '../assignment.ts'
 import type { ResolvedConsumerOptions } from '../consumer-options.ts'
+import type { Delivery } from '../delivery/delivery.ts'
 import type { EventHub } from '../events.ts'
 import type { MemberIdentity } from '../group/core/effects.ts'
 import type { GroupDriver } from '../group/group-driver.ts'
@@ -24,6 +25,7 @@ interface Dependencies<K, V> {
   readonly groupId: string
   readonly events: EventHub
   readonly assignment: Assignment<K, V>
+  readonly delivery: Delivery<K, V>
   readonly waiters: Waiters
   /** Returns the driver of the group membership; undefined if partitions are assigned manually. */
   readonly group: () => GroupDriver | undefined
@@ -34,8 +36,7 @@ const nonMember: MemberIdentity = { memberId: '', generationId: -1 }
 export class OffsetCommitter<K, V> {
   readonly commits: Commits
   readonly autoCommit: AutoCommit
-  /** Undefined if the `autoCommit` option is off. */
-  readonly startCommits: StartCommits | undefined
+  readonly startCommits: StartCommits<K, V>
   /** Undefined unless the consumer is a static member. */
   readonly groupInstanceId: string | undefined
   readonly #deps: Dependencies<K, V>
@@ -60,7 +61,8 @@ export class OffsetCommitter<K, V> {
       intervalMs: options.autoCommit ? options.autoCommitIntervalMs : undefined,
       partitions: () => assignment.owned.values(),
     })
-    if (options.autoCommit) this.startCommits = new StartCommits(this.autoCommit, waiters, clock)
+    const onSettled = (partition: OwnedPartition<K, V>): void => deps.delivery.ready(partition)
+    this.startCommits = new StartCommits({ autoCommit: this.autoCommit, waiters, clock, onSettled })
   }
 
   /**
@@ -83,7 +85,8 @@ export class OffsetCommitter<K, V> {
     if (offsets === undefined) return this.autoCommit.commitProcessed(assignment.owned.values())
     const current = offsets.flatMap(at => {
       const { topicId = zeroUuid, isRecreated = false } = assignment.lastSeen(at) ?? {}
-      return isRecreated && at.offset > 0 ? [] : [{ ...at, topicId }]
+      const leaderEpoch = at.leaderEpoch ?? this.#epochBefore(at)
+      return isRecreated && at.offset > 0 ? [] : [{ ...at, topicId, leaderEpoch }]
     })
     return this.commits.commit(current, at => assignment.get(at.topic, at.partition))
   }
@@ -99,18 +102,28 @@ export class OffsetCommitter<K, V> {
     const starting = partitions.filter(({ topic, committed, fetch }) => {
       return !fetch.isHeld && committed < 0 && options.resetPolicy(topic) !== 'earliest'
     })
-    if (starting.length === 0 || this.startCommits === undefined) return
-    await this.startCommits.whenPositioned(starting, core.scope.signal)
+    if (starting.length === 0) return
+    await this.startCommits.beforeRevoke(starting, core.scope.signal)
     await this.autoCommit.flush(starting.filter(({ state }) => state !== 'removed'))
   }
 
   afterRemove(partitions: readonly OwnedPartition<K, V>[]): void {
     this.commits.drop(partitions)
-    this.startCommits?.check()
+    this.startCommits.check()
   }
 
   close(): void {
     this.autoCommit.stop()
+    this.startCommits.close()
     this.commits.close()
+  }
+
+  /**
+   * No lower than the epoch of the record before the offset; -1 if unknown. An offset with an epoch
+   * shows that the group has had its first start (`NewPartitions.infer`).
+   */
+  #epochBefore({ topic, partition, offset }: OffsetToCommit): number {
+    const fetch = this.#deps.assignment.get(topic, partition)?.fetch
+    return fetch?.hasPosition && offset <= fetch.fetchOffset ? fetch.fetchEpoch : -1
   }
 }

@@ -1,32 +1,40 @@
 // Commits this consumer's start offset in a partition that has no committed offset yet. Suppose
 // that the consumer starts at the end of the partition, and the partition moves to another member
 // before the first commit. That member would look up the end offset again and skip the records
-// written in between. So the start offset is committed as soon as it is known.
+// written in between. So the start offset is committed as soon as it is known, also without
+// `autoCommit`. The partition delivers nothing until then, so that this commit can neither cover a
+// message nor overwrite a later commit, such as that of a transaction.
 
-import type { Clock } from '@klamm/base/env'
+import type { Clock, Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
 import { within } from '../../network/with-timeout.ts'
+import type { OwnedPartition } from '../owned-partition.ts'
 import type { Waiters } from '../waiters.ts'
-import type { AutoCommit, PartitionProgress } from './auto-commit.ts'
+import { type AutoCommit, mayPass, type PartitionProgress } from './auto-commit.ts'
 
 /**
- * Before the consumer gives up partitions in a rebalance, it waits this many ms for its start
- * offsets to be looked up, so that it can commit them. The limit is needed because the lookup
- * cannot finish while a partition has no leader.
+ * How long the lookup of a start offset may delay the commit of the others, or a revocation. The
+ * lookup cannot finish while a partition has no leader.
  */
-const revokeWaitMs = 1_000
+const lookupWaitMs = 1_000
 
-export class StartCommits {
-  readonly #autoCommit: AutoCommit
-  readonly #waiters: Waiters
-  readonly #clock: Clock
-  readonly #waiting = new Set<PartitionProgress>()
+interface Dependencies<K, V> {
+  readonly autoCommit: AutoCommit
+  readonly waiters: Waiters
+  readonly clock: Clock
+  /** The partition may deliver its messages. */
+  readonly onSettled: (partition: OwnedPartition<K, V>) => void
+}
+
+export class StartCommits<K, V> {
+  readonly #deps: Dependencies<K, V>
+  readonly #waiting = new Set<OwnedPartition<K, V>>()
   #inFlight = 0
+  #timer: Timer | undefined
+  #isClosed = false
 
-  constructor(autoCommit: AutoCommit, waiters: Waiters, clock: Clock) {
-    this.#autoCommit = autoCommit
-    this.#waiters = waiters
-    this.#clock = clock
+  constructor(deps: Dependencies<K, V>) {
+    this.#deps = deps
   }
 
   /** Whether each partition's initial position has been committed, or its commit has failed. */
@@ -34,45 +42,74 @@ export class StartCommits {
     return this.#waiting.size === 0 && this.#inFlight === 0
   }
 
-  add(partition: PartitionProgress): void {
+  add(partition: OwnedPartition<K, V>): void {
+    partition.awaitsStartCommit = true
     this.#waiting.add(partition)
   }
 
   /**
-   * Commits the start offsets of the partitions passed to `add`, but only when all of these offsets
-   * are known. They must be committed together. Otherwise some partitions of a topic could have a
-   * committed offset while others have none, and `NewPartitions.infer` would mistake the partitions
-   * without an offset for newly added ones.
+   * Commits the start offsets, if possible together. If only some were committed, a member that
+   * starts now would take the other partitions for new ones (`NewPartitions.infer`).
    */
   check(): void {
-    if (this.#waiting.size === 0) return
-    for (const partition of this.#waiting) if (isUnpositioned(partition)) return
-    const partitions = [...this.#waiting].filter(({ state }) => state !== 'removed')
-    this.#waiting.clear()
-    this.#inFlight += 1
-    // A failure is ignored here. The `commit` event reports it, and the next auto-commit retries.
-    void Promise.allSettled([this.#autoCommit.commitProcessed(partitions)]).then(() => {
-      this.#inFlight -= 1
-      this.#waiters.check()
-    })
+    if (this.#waiting.size === 0 || this.#isClosed) return
+    for (const partition of this.#waiting) {
+      if (!isUnpositioned(partition)) continue
+      this.#timer ??= this.#deps.clock.setTimer(lookupWaitMs, () => this.#commitKnown())
+      return
+    }
+    this.#commitKnown()
   }
 
   /**
-   * Waits briefly until the start offset of every given partition is known. The consumer calls this
-   * method before the partitions are revoked, so that it can commit those offsets. Never rejects.
+   * Before these partitions are revoked: waits briefly for their start offsets, and requests their
+   * commit. Never rejects.
    */
-  async whenPositioned(
-    partitions: readonly PartitionProgress[],
-    signal: AbortSignal,
-  ): Promise<void> {
+  async beforeRevoke(partitions: readonly PartitionProgress[], signal: AbortSignal): Promise<void> {
+    const { waiters, clock } = this.#deps
     const isDone = (): boolean => !partitions.some(isUnpositioned)
-    if (isDone()) return
     try {
-      const done = this.#waiters.until(isDone)
-      await within(done, this.#clock, revokeWaitMs, 'looking up start offsets', { signal })
+      if (!isDone()) {
+        const done = waiters.until(isDone)
+        await within(done, clock, lookupWaitMs, 'looking up start offsets', { signal })
+      }
     } catch (error) {
       if (!KafkaError.is(error)) throw error
     }
+    this.#commitKnown()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  #commitKnown(): void {
+    const { autoCommit, waiters, onSettled } = this.#deps
+    this.#timer?.cancel()
+    this.#timer = undefined
+    const known = [...this.#waiting].filter(each => !isUnpositioned(each))
+    if (known.length === 0) return
+    for (const partition of known) this.#waiting.delete(partition)
+    this.#inFlight += 1
+    const owned = known.filter(({ state }) => state !== 'removed')
+    // The `commit` event reports a failure. One that a retry cannot cure must not stop delivery.
+    void autoCommit
+      .commitProcessed(owned)
+      .then(
+        () => false,
+        (error: unknown) => KafkaError.is(error) && mayPass(error),
+      )
+      .then(isRetried => {
+        this.#inFlight -= 1
+        for (const partition of owned) {
+          partition.awaitsStartCommit = isRetried && partition.committed < 0
+          if (partition.awaitsStartCommit) this.#waiting.add(partition)
+          else onSettled(partition)
+        }
+        this.check()
+        waiters.check()
+      })
   }
 }
 

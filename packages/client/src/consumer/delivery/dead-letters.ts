@@ -64,13 +64,10 @@ export class DeadLetters {
 
   /** Writes with `acks=all`, so the dead letter is replicated before its record is skipped. */
   async write(failure: RecordFailure, added: AddedHeaders, signal: AbortSignal): Promise<void> {
-    if (!this.#hasAttempts) return await this.#write(failure, added, signal)
     try {
-      // With its original timestamp, retention could delete an old record's dead letter at once.
-      const headers = { ...added, 'klamm.timestamp': failure.timestamp }
-      await this.#write({ ...failure, timestamp: -1 }, headers, signal)
+      await this.#write(failure, added, signal)
     } catch (error) {
-      if (signal.aborted) throw error
+      if (signal.aborted || !this.#hasAttempts) throw error
       const { topic, partition, offset } = failure
       const text = `cannot write to the deadLetterTopic ${this.#topic}: the partition waits for it`
       this.#warnings.log(() => this.#core.env.log.warn(text, { topic, partition, offset, error }))
@@ -147,9 +144,10 @@ function batchOf(failure: RecordFailure, added: AddedHeaders, wallMs: number): U
     'klamm.offset': offset,
     'klamm.error': `${error.code}: ${error.message}`.slice(0, maxErrorLength),
     ...added,
+    'klamm.timestamp': timestamp,
   }).flatMap(([key, text]) => (text === undefined ? [] : { key, value: Buffer.from(`${text}`) }))
   const builder = new BatchBuilder({ initialBytes: 1_024 + (value?.length ?? 0) })
-  const at = timestamp >= 0 && Number.isSafeInteger(timestamp) ? timestamp : wallMs
-  builder.append({ key, value, timestamp: at, headers: [...headers, ...own] })
+  // With its original timestamp, retention could delete an old record's dead letter at once.
+  builder.append({ key, value, timestamp: wallMs, headers: [...headers, ...own] })
   return builder.build({})
 }

@@ -133,23 +133,21 @@ export class HandlerFailures<K, V> {
   /** Throws if the limit of `retryFor` or `restart` is exceeded. */
   #restart(partition: OwnedPartition<K, V>, error: unknown): void {
     const { options, delivery, attempts } = this.#deps
-    const { retryForMs } = options
-    const { restarts, waitMs } =
-      retryForMs === undefined
-        ? this.#countRestart(partition)
-        : this.#timeFailure(partition, error, retryForMs)
+    const { retryForMs, restart } = options
+    const { restarts, waitMs } = restart
+      ? this.#countRestart(partition, restart)
+      : this.#timeFailure(partition, error, retryForMs)
     this.#report(partition, error, restarts, waitMs === undefined || isFatal(error))
     if (isFatal(error)) throw error
     if (waitMs === undefined) {
       const at = `${partition.key} at offset ${partition.fetch.position}`
       const advice =
-        '. To outlast an outage, set the consumer option retryFor. To retry a message with a ' +
-        'back-off and then continue after it, set the consumer ' +
-        'options attempts and deadLetterTopic, or subscribe with defineTopic'
-      const message =
-        retryForMs === undefined
-          ? `the handler threw ${restarts} times, exceeding restart.maxRestarts; the last failure was in ${at}${attempts ? '' : advice}`
-          : `the handler failed for good in ${at}, in attempt ${restarts} with a retryFor of ${retryForMs} ms: ${textOf(error)}`
+        '. To continue after a message that keeps failing, set the consumer options attempts and ' +
+        'deadLetterTopic, or subscribe with defineTopic'
+      const problem = restart
+        ? `the handler threw ${restarts} times, exceeding restart.maxRestarts; the last failure was in ${at}`
+        : `the handler failed for good in ${at}, in attempt ${restarts} with a retryFor of ${retryForMs} ms: ${textOf(error)}`
+      const message = attempts ? problem : problem + advice
       const where = { topic: partition.topic, partition: partition.partition }
       throw new KafkaError('ERR_HANDLER', message, { ...where, cause: error, fatal: true })
     }
@@ -157,13 +155,16 @@ export class HandlerFailures<K, V> {
     delivery.block(partition, waitMs)
   }
 
-  #countRestart({ key }: OwnedPartition<K, V>): Restart {
-    const { core, options } = this.#deps
+  #countRestart(
+    { key }: OwnedPartition<K, V>,
+    { maxRestarts, windowMs }: Record<'maxRestarts' | 'windowMs', number>,
+  ): Restart {
+    const { core } = this.#deps
     const nowMs = core.env.clock.monotonicMs()
-    const recent = this.#crashes.get(key)?.filter(atMs => nowMs - atMs < options.restartWindowMs)
+    const recent = this.#crashes.get(key)?.filter(atMs => nowMs - atMs < windowMs)
     const restarts = (recent?.length ?? 0) + 1
     this.#crashes.set(key, [...(recent ?? []), nowMs])
-    if (restarts > options.maxRestarts) return { restarts, waitMs: undefined }
+    if (restarts > maxRestarts) return { restarts, waitMs: undefined }
     return { restarts, waitMs: backoffMs(core.options.retry, restarts, core.env.random) }
   }
 

@@ -91,6 +91,7 @@ test('a dead letter has the original value, and headers that identify its source
     ['klamm.partition', '0'],
     ['klamm.offset', '1'],
     ['klamm.error', expect.stringContaining('ERR_SERIALIZATION: ')],
+    ['klamm.timestamp', expect.stringMatching(/^\d+$/)],
   ])
 })
 

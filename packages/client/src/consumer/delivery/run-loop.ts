@@ -17,8 +17,9 @@ import { maxTurnMessages } from './turn.ts'
 /** The second argument that is passed to an `eachMessage` or `eachBatch` handler. */
 export interface HandlerContext {
   /**
-   * Aborts when the partition is revoked or lost, the consumer stops, or the handler times out. The
-   * `signal` of `run` aborts it only with `abortHandlers`.
+   * Aborts when the partition is revoked or lost, the consumer stops, or the handler times out. If
+   * a handler that uses this signal returns after that, it may have given up. Its messages are
+   * delivered again, except those that it has committed or passed to `resolveOffset`.
    */
   readonly signal: AbortSignal
 }
@@ -44,12 +45,9 @@ export interface RunOptions<K, V> extends ConsumerBatchOptions {
   readonly eachBatchAutoResolve?: boolean | undefined
   /** The number of partitions processed concurrently. Default: 1. */
   readonly concurrency?: number | undefined
-  /** Stops the consumer when aborted. Without `abortHandlers`, running handlers finish first. */
+  /** Aborting it is the same as calling `stop()`. */
   readonly signal?: AbortSignal | undefined
-  /**
-   * Whether `signal` acts as `stop()` does: it aborts the signals of running handlers, and waits at
-   * most 10 s for them. Default: `false`. With `maxWait`, it always does.
-   */
+  /** @internal Has no effect. */
   readonly abortHandlers?: boolean | undefined
 }
 
@@ -89,6 +87,8 @@ export class RunLoop<K, V> {
   readonly #signal: AbortSignal
   readonly #yielder: EventLoopYielder
   readonly #failures: HandlerFailures<K, V>
+  /** Whether the handler has ever read the `signal` of its context. It may have kept it. */
+  #usesSignal = false
 
   /** Throws ERR_INVALID_ARGUMENT if the options in `run` are invalid. */
   constructor(deps: RunLoopDependencies<K, V>, run: RunOptions<K, V>, signal: AbortSignal) {
@@ -160,7 +160,8 @@ export class RunLoop<K, V> {
   async #deliverMessages(partition: OwnedPartition<K, V>, task: TrackedTask): Promise<void> {
     const { reader, fetch } = partition
     const yielder = this.#yielder
-    const context: HandlerContext = { signal: partition.abort.signal }
+    const { signal } = partition.abort
+    const context = this.#contextOf(signal)
     const turn = this.#deps.delivery.startTurn(maxTurnMessages)
     while (turn.takes() && this.#canDeliver(partition)) {
       let message: Message<K, V> | undefined
@@ -175,6 +176,7 @@ export class RunLoop<K, V> {
       try {
         const result = this.#handle(message, context)
         if (isThenable(result)) await result
+        if (this.mayHaveGivenUp(signal)) return partition.rewind()
       } catch (error) {
         if (!(await this.#failures.handle(partition, [message], error))) return
       }
@@ -188,6 +190,26 @@ export class RunLoop<K, V> {
       // for that call. A new context per message would reduce throughput, so create one only when
       // `hasReadClock` is true, about once per millisecond.
       if (yielder.hasReadClock) task.enter()
+    }
+  }
+
+  /**
+   * Whether a handler that has returned may have done so because of its signal. One that has never
+   * seen the signal has finished, so a graceful stop or rebalance repeats none of its messages.
+   */
+  mayHaveGivenUp(signal: AbortSignal): boolean {
+    return this.#usesSignal && signal.aborted
+  }
+
+  #contextOf(signal: AbortSignal): HandlerContext {
+    const use = (): AbortSignal => {
+      this.#usesSignal = true
+      return signal
+    }
+    return {
+      get signal() {
+        return use()
+      },
     }
   }
 
@@ -216,9 +238,13 @@ export class RunLoop<K, V> {
       if (messages === undefined) return
       const { version } = fetch
       const batch = new Batch(partition, messages, fetch.highWatermark, reader.readOffset)
+      const { signal } = partition.abort
       try {
         const result = this.#handleBatch(batch, partition)
         if (isThenable(result)) await result
+        if (this.mayHaveGivenUp(signal) && fetch.position < batch.nextOffset) {
+          return partition.rewind()
+        }
       } catch (error) {
         if (!(await this.#onBatchError(partition, batch, error))) return
         if (fetch.version === version) reader.batchDone()
@@ -263,15 +289,14 @@ export class RunLoop<K, V> {
     const { eachBatch = () => {} } = this.#run
     const { fetch } = owned
     const { version } = fetch
-    const context: BatchContext = {
-      signal: owned.abort.signal,
-      resolveOffset(offset) {
+    const context: BatchContext = Object.assign(this.#contextOf(owned.abort.signal), {
+      resolveOffset(offset: number) {
         if (fetch.version !== version) return
         // A batch may end with offsets that are not delivered, such as transaction markers.
         const nextOffset = offset === batch.lastOffset ? batch.nextOffset : offset + 1
         fetch.done(nextOffset, owned.reader.leaderEpoch)
       },
-    }
+    })
     const isTraced = consumerProcess.hasSubscribers && !this.#run[tracesMessages]
     if (!isTraced || batch.length === 0) return eachBatch(batch, context)
     const event = this.#event(batch, batch.messages)
@@ -325,13 +350,25 @@ function withTimeouts<K, V>(
     <Input, Context extends HandlerContext>(handler: (input: Input, context: Context) => unknown) =>
     async (input: Input, context: Context): Promise<void> => {
       const own = new AbortController()
-      const forward = (): void => own.abort(context.signal.reason)
-      context.signal.addEventListener('abort', forward)
+      const forward = (): void => own.abort(outer?.reason)
+      let outer: AbortSignal | undefined
+      let hasEnded = false
+      // Read `context.signal` only when the handler reads its own: see `mayHaveGivenUp`.
+      const get = (): AbortSignal => {
+        outer ??= context.signal
+        if (outer.aborted) forward()
+        else if (!hasEnded) outer.addEventListener('abort', forward)
+        return own.signal
+      }
+      const properties = Object.getOwnPropertyDescriptors(context)
+      const signal = { get, enumerable: true }
+      const ownContext = Object.defineProperties({}, { ...properties, signal }) as Context
       try {
-        const call = (): unknown => handler(input, { ...context, signal: own.signal })
+        const call = (): unknown => handler(input, ownContext)
         await withHandlerTimeout(limit, call, error => own.abort(error))
       } finally {
-        context.signal.removeEventListener('abort', forward)
+        hasEnded = true
+        outer?.removeEventListener('abort', forward)
       }
     }
   const { eachMessage, eachBatch } = run

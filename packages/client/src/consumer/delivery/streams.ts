@@ -86,7 +86,8 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
         () => this.next(),
       )
     }
-    this.#source.finish()
+    // The loop's body may have cut its work short because of the caller's signal.
+    if (this.#options.signal?.aborted !== true) this.#source.finish()
     // Give the next iteration of the application's `for await` loop a new async context.
     // `Consumer.stop` waits for the running iteration, unless the context shows that this iteration
     // called `stop`, where waiting would deadlock. Suppose that an earlier iteration set a timer,

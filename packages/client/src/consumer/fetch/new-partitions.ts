@@ -14,6 +14,13 @@ interface Topic {
   readonly partitions: { readonly length: number }
 }
 
+interface TopicOffsets {
+  readonly topicId: Uuid
+  readonly asksForEnd: boolean
+  /** By partition. */
+  readonly committed: readonly (CommittedOffset | undefined)[]
+}
+
 /**
  * Added partitions get the highest numbers, so it is enough to track each topic's first new
  * partition.
@@ -24,9 +31,11 @@ export class NewPartitions {
   readonly #initial = new Map<string, Topic>()
   /**
    * For each topic id, the lowest partition number that was added after the group subscribed. A
-   * member gets this number from the group leader, or infers it from the group's committed offsets.
+   * member gets this number from the group leader.
    */
   #firstNewInGroup = new Map<Uuid, number>()
+  /** The same, as `infer` has found it. */
+  readonly #firstUncommitted = new Map<Uuid, number>()
 
   /** Sets the subscription to `wanted`. `existing` is the metadata of the topics that exist now. */
   subscribed(wanted: readonly (string | RegExp)[], existing: readonly Topic[]): void {
@@ -39,6 +48,7 @@ export class NewPartitions {
       // Forget which partitions were new under an earlier subscription. Otherwise the consumer
       // would read those partitions from the beginning.
       this.#firstNewInGroup.delete(topic.topicId)
+      this.#firstUncommitted.delete(topic.topicId)
     }
     this.#subscribed = wanted
   }
@@ -55,21 +65,22 @@ export class NewPartitions {
   }
 
   /**
-   * Infers from the group's committed offsets which partitions were added after the group
-   * subscribed. A consumer with auto-commit commits an offset for every partition. So if only
-   * partitions 0 to N have offsets, the rest were added later.
+   * A consumer commits its start in every partition. So if the group has an offset in any of the
+   * subscribed topics, it has had its first start, and the partitions without one came later.
    *
-   * This reasoning does not hold for offsets from an administrator or from KafkaJS. Such offsets
-   * have no leader epoch, so nothing is inferred unless at least one offset has an epoch. An old
-   * partition can still be mistaken for a new one; see
+   * That does not hold for offsets from an administrator or from KafkaJS, which have no leader
+   * epoch. An old partition can still be mistaken for a new one; see
    * docs/internals/design/coordinators.md#new-partitions.
    */
-  infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
-    const count = committed.findLastIndex(({ offset }) => offset >= 0) + 1
-    const covered = committed.slice(0, count)
-    const isComplete = covered.every(({ offset }) => offset >= 0)
-    if (!isComplete || !covered.some(({ leaderEpoch }) => leaderEpoch >= 0)) return
-    this.#firstNewInGroup.set(topicId, Math.min(count, this.#firstNewInGroup.get(topicId) ?? count))
+  infer(topics: readonly TopicOffsets[]): void {
+    const isOfConsumer = (each: CommittedOffset | undefined): boolean =>
+      each?.error === 'UNSTABLE_OFFSET_COMMIT' || (each?.leaderEpoch ?? -1) >= 0
+    if (!topics.some(({ committed }) => committed.some(isOfConsumer))) return
+    for (const { topicId, asksForEnd, committed } of topics) {
+      const first = committed.findIndex(each => (each?.offset ?? -1) < 0)
+      if (first < 0 || (asksForEnd && !committed.some(isOfConsumer))) continue
+      this.#firstUncommitted.set(topicId, first)
+    }
   }
 
   /**
@@ -107,7 +118,10 @@ export class NewPartitions {
    * Infinity if the topic has no such partition, as far as this consumer knows.
    */
   #firstNew(name: string, topicId: Uuid): number {
-    const inGroup = this.#firstNewInGroup.get(topicId) ?? Number.POSITIVE_INFINITY
+    const inGroup = Math.min(
+      this.#firstNewInGroup.get(topicId) ?? Infinity,
+      this.#firstUncommitted.get(topicId) ?? Infinity,
+    )
     if (!matches(this.#subscribed, name)) return inGroup
     const initial = this.#initial.get(name)
     return initial?.topicId === topicId ? Math.min(inGroup, initial.partitions.length) : 0

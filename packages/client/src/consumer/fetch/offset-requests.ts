@@ -18,7 +18,6 @@ import { actionFor } from '../group/core/error-actions.ts'
 import type { OffsetRequest, OffsetRequestEntry } from './core/effects.ts'
 import { maxMalformedResponses } from './core/error-actions.ts'
 import type { Positions } from './core/positions.ts'
-import { warnOfSkipped } from './skipped-messages.ts'
 
 interface RequestOptions {
   readonly groupId: string | undefined
@@ -94,11 +93,25 @@ async function list(
       if (entry === undefined) continue
       received.add(entry.partition.key)
       core.problem.of('consuming').answered(errorNameOf(errorCode), entry.partition.key)
-      if (errorCode === 0) warnOfSkipped(core, groupId, entry, offset)
+      if (errorCode === 0) warnOfGap(core, groupId, entry, offset)
       positions.onListOffsets(entry, errorNameOf(errorCode), offset, leaderEpoch, nowMs)
     }
   }
   positions.onNoResponse(missing(entries, received), nowMs)
+}
+
+/** The number counts offsets, of which compaction and transactions leave some without a message. */
+function warnOfGap(
+  { env }: ClientCore,
+  groupId: string | undefined,
+  entry: OffsetRequestEntry,
+  to: number,
+): void {
+  const { topic, partition, key, version, invalidOffset: from } = entry.partition
+  if (version !== entry.version || from < 0 || to <= from) return
+  const problem = `the consumer has skipped ${to - from} messages of ${key}: they were deleted`
+  const advice = "it continues at the oldest one that is left; raise the topic's retention"
+  env.log.warn(`${problem}, and ${advice}`, { groupId, topic, partition, from, to })
 }
 
 async function validate(

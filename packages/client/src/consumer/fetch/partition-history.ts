@@ -1,8 +1,7 @@
-// Finds partitions that were added while no consumer of the group was running, or that no running
-// consumer had noticed yet. It does so by comparing a topic's partitions with the partitions for
-// which the group has committed offsets.
+// Finds the partitions and topics that have appeared since the group's first start, by comparing
+// the existing partitions with those for which the group has committed offsets.
 
-import { type Uuid, zeroUuid } from '@klamm/base'
+import { zeroUuid } from '@klamm/base'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import type { TopicInfo } from '../../metadata/topic-info.ts'
@@ -11,22 +10,12 @@ import type { ResolvedConsumerOptions } from '../consumer-options.ts'
 import type { NewPartitions } from './new-partitions.ts'
 import { committedOffsets } from './offset-requests.ts'
 
-type Options = Pick<
-  ResolvedConsumerOptions<unknown, unknown>,
-  'groupId' | 'autoCommit' | 'resetPolicy' | 'rebalanceTimeoutMs'
->
+type Options = Pick<ResolvedConsumerOptions<unknown, unknown>, 'groupId' | 'resetPolicy'>
 
 export class PartitionHistory {
   readonly #core: ClientCore
   readonly #options: Options
   readonly #newPartitions: NewPartitions
-  /**
-   * The ids of the topics that `compare` has already checked for newly added partitions. The check
-   * treats a partition without a committed offset as new. Suppose that it ran again when only some
-   * members have made their first commit. It would then mistake the other members' partitions for
-   * new ones. So each topic is checked only once.
-   */
-  #compared: ReadonlySet<Uuid> = new Set()
 
   constructor(core: ClientCore, options: Options, newPartitions: NewPartitions) {
     this.#core = core
@@ -35,27 +24,38 @@ export class PartitionHistory {
   }
 
   /**
-   * Finds the partitions that were added after the group subscribed, and records them in
-   * `NewPartitions`. Such partitions have no committed offset, while the topic's older partitions
-   * do. If the offsets cannot be fetched, this method only logs a warning.
+   * Records the new partitions in `NewPartitions`. It waits as long as the coordinator is away.
+   * `asksForEnd` exempts a topic of which the group has no offset at all.
    */
-  async compare(topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
-    const { groupId, autoCommit, resetPolicy } = this.#options
-    if (groupId === undefined || !autoCommit) return
-    const due = topics.filter(({ name, topicId, partitions }) => {
-      if (topicId === zeroUuid || partitions.length < 2) return false
-      return !this.#compared.has(topicId) && resetPolicy(name) === 'latest'
+  async compare(
+    all: readonly TopicInfo[],
+    asksForEnd: (topic: string) => boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { groupId, resetPolicy } = this.#options
+    const topics = all.filter(({ topicId }) => topicId !== zeroUuid)
+    const wanted = topics.flatMap(({ name: topic, topicId, partitions }) => {
+      return partitions.map(({ partition }) => ({ topic, topicId, partition }))
     })
+    const isNeeded = wanted.length > 1 && topics.some(({ name }) => resetPolicy(name) === 'latest')
+    if (groupId === undefined || !isNeeded) return
+    const { env, options, problem } = this.#core
+    const reading = problem.of('reading committed offsets')
+    const onRetry = (error: unknown): void => reading.failed(error)
     try {
-      if (due.length > 0) await this.#infer(groupId, due, signal)
-      this.#compared = new Set(topics.map(({ topicId }) => topicId))
+      const { offsets } = await retrying(env, { retry: options.retry, signal, onRetry }, () => {
+        return committedOffsets(this.#core, groupId, wanted, signal)
+      })
+      reading.succeeded()
+      const read = topics.map(({ name, topicId, partitions }) => ({
+        topicId,
+        asksForEnd: asksForEnd(name),
+        committed: partitions.map(({ partition }) => offsets.get(`${name}-${partition}`)),
+      }))
+      this.#newPartitions.infer(read)
     } catch (error) {
+      // The lookup of the start offsets meets the same error, and reports it.
       if (!KafkaError.is(error)) throw error
-      if (signal.aborted) return
-      const message =
-        'fetching committed offsets failed, so newly added partitions cannot be detected: ' +
-        'the consumer may start at their end and skip earlier records'
-      this.#core.env.log.warn(message, { groupId, error })
     }
   }
 
@@ -81,23 +81,6 @@ export class PartitionHistory {
     } catch (error) {
       if (!KafkaError.is(error)) throw error
       return [...topics] // The safe answer; the member logs a lasting failure.
-    }
-  }
-
-  async #infer(groupId: string, topics: readonly TopicInfo[], signal: AbortSignal): Promise<void> {
-    const { env, options } = this.#core
-    const wanted = topics.flatMap(({ name: topic, topicId, partitions }) => {
-      return partitions.map(({ partition }) => ({ topic, topicId, partition }))
-    })
-    // Limit the retries: the other members are waiting for their assignment meanwhile.
-    const deadlineMs = env.clock.monotonicMs() + this.#options.rebalanceTimeoutMs / 2
-    const { offsets } = await retrying(env, { retry: options.retry, deadlineMs, signal }, () => {
-      return committedOffsets(this.#core, groupId, wanted, signal)
-    })
-    for (const { name, topicId, partitions } of topics) {
-      const committed = partitions.flatMap(each => offsets.get(`${name}-${each.partition}`) ?? [])
-      const received = committed.filter(({ error }) => error === 'NONE').length
-      if (received === partitions.length) this.#newPartitions.infer(topicId, committed)
     }
   }
 }

@@ -2,14 +2,13 @@
 // wins:
 // 1. A pending seek.
 // 2. The committed offset.
-// 3. The start of the log, if the partition was created after the subscription.
+// 3. The start of the log, if the partition has appeared after the group's first start.
 // 4. The reset policy.
 
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import { isOtherTopic } from '../../metadata/topic-info.ts'
 import { checkNonNegativeInteger } from '../../option-checks.ts'
-import type { PartitionProgress } from '../commit/auto-commit.ts'
 import { actionFor, type GroupError } from '../group/core/error-actions.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
 import type { PendingSeek, SeekTarget } from '../partition-overrides.ts'
@@ -20,8 +19,7 @@ import type { NewPartitions } from './new-partitions.ts'
 import { type CommittedOffset, committedOffsets, shouldRetry } from './offset-requests.ts'
 
 /** The fields of an assigned partition that `StartOffsets` uses. */
-type StartingPartition = Pick<OwnedPartition<unknown, unknown>, 'earlierPosition'> &
-  PartitionProgress
+type StartingPartition = Pick<OwnedPartition<unknown, unknown>, 'earlierPosition' | 'committed'>
 
 interface StartOffsetsOptions {
   readonly core: ClientCore
@@ -44,7 +42,7 @@ interface StartOffsetsOptions {
    * callback should commit the offset at which this consumer starts. Without that commit, the
    * partition's next owner could start at a later offset and skip records.
    */
-  readonly onUncommitted: (partition: StartingPartition) => void
+  readonly onUncommitted: (partition: FetchPartition) => void
   readonly onProgress: (partition: FetchPartition) => void
   readonly onDone: () => void
   readonly onFailed: (error: KafkaError) => void
@@ -92,15 +90,14 @@ export class StartOffsets {
   }
 
   #startWithoutCommit(fetch: FetchPartition): void {
-    const { fetcher, newPartitions, readsAll, resetPolicy, ownedOf, onUncommitted } = this.#options
+    const { fetcher, newPartitions, readsAll, resetPolicy, onUncommitted } = this.#options
     const policy = resetPolicy(fetch.topic)
     const earlier = this.#earlierPosition(fetch)
     const mayReset = policy !== 'none' || readsAll
     if (policy === 'latest' && earlier >= 0) fetch.seek(earlier)
     else if (mayReset && newPartitions.has(fetch)) fetch.reset(earliestTimestamp)
     else fetcher.positions.committed(fetch, fetch.version, -1, -1)
-    const owned = ownedOf(fetch)
-    if (owned !== undefined && policy !== 'earliest') onUncommitted(owned)
+    if (policy !== 'earliest') onUncommitted(fetch)
   }
 
   async #fetchCommitted(
@@ -195,5 +192,8 @@ export function applySeek(fetch: FetchPartition, target: SeekTarget): void {
   if ('timestamp' in target) fetch.reset(target.timestamp)
   else if (target.offset === 'beginning') fetch.reset(earliestTimestamp)
   else if (target.offset === 'end') fetch.reset(latestTimestamp)
-  else fetch.seek(target.offset)
+  else {
+    fetch.seek(target.offset)
+    fetch.soughtOffset = target.offset
+  }
 }

@@ -47,6 +47,10 @@ export class TopicSubscription implements Disposable {
     return new Set([...names, ...this.#matched])
   }
 
+  hasName(topic: string): boolean {
+    return this.#subscribed.includes(topic)
+  }
+
   /** Loads the subscribed topics' metadata. Rejects like `Metadata.topics`. */
   async open(allowAutoTopicCreation: boolean, signal: AbortSignal): Promise<void> {
     const { metadata, env } = this.#core

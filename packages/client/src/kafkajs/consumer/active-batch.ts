@@ -26,6 +26,11 @@ export interface WorkDependencies {
 export class ActiveBatch {
   /** Counts the resolved offsets and the calls of `heartbeat`. */
   signsOfLife = 0
+  /**
+   * Whether `isRunning` or `heartbeat` has told the handler to stop. If it then returns, it may not
+   * have finished.
+   */
+  wasToldToStop = false
   readonly #deps: WorkDependencies
   readonly #batch: OurBatch
   readonly #context: BatchContext
@@ -54,7 +59,8 @@ export class ActiveBatch {
 
   /** False once the partition is being revoked or the consumer stops. */
   isRunning(): boolean {
-    return !this.#context.signal.aborted
+    this.wasToldToStop = this.#context.signal.aborted
+    return !this.wasToldToStop
   }
 
   canContinue(): boolean {
@@ -92,7 +98,9 @@ export class ActiveBatch {
     this.signsOfLife += 1
     if (this.#yielder.isDue()) await this.#yielder.yieldNow()
     const { aborted, reason } = this.#context.signal
-    if (aborted && KafkaError.is(reason) && reason.errno !== undefined) throw asKafkaJsError(reason)
+    if (!aborted || !KafkaError.is(reason) || reason.errno === undefined) return
+    this.wasToldToStop = true
+    throw asKafkaJsError(reason)
   }
 
   readonly pause = (): (() => void) => {

@@ -47,7 +47,7 @@ const namedOffsets = new Map<string, 'beginning' | 'end'>([
 
 interface Subscription {
   readonly topic: string | RegExp
-  readonly fromBeginning: boolean
+  readonly fromBeginning: boolean | undefined
 }
 
 /** KafkaJS's consumer, as `Kafka.consumer` returns it. */
@@ -126,7 +126,7 @@ export class Consumer {
       )
     }
     warnOfUnknownOptions(this.#logger, 'subscribe', subscription)
-    const { fromBeginning = false } = subscription
+    const { fromBeginning } = subscription
     const topics = 'topics' in subscription ? subscription.topics : [subscription.topic]
     if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError('topics must be an array')
     for (const topic of topics) {
@@ -318,11 +318,11 @@ export class Consumer {
     return this.#config.allowAutoTopicCreation ?? true
   }
 
-  #isFromBeginning(topic: string): boolean {
+  #isFromBeginning(topic: string): boolean | undefined {
     const matching = this.#subscriptions.findLast(({ topic: given }) => {
       return typeof given === 'string' ? given === topic : topic.search(given) >= 0
     })
-    return matching?.fromBeginning ?? false
+    return matching?.fromBeginning
   }
 
   #requireSession(what: string): Session {

@@ -64,6 +64,7 @@ function eachMessageRunner(eachMessage: EachMessageHandler): Handle {
     for (const [index, message] of messages.entries()) {
       if (!work.canContinue()) return
       await work.traced(index, () => eachMessage({ topic, partition, message, heartbeat, pause }))
+      if (work.wasToldToStop) return
       work.resolve(ours.messages[index]?.offset ?? ours.lastOffset)
       await work.messageDone()
     }
@@ -86,7 +87,7 @@ function eachBatchRunner(
       isRunning: () => work.isRunning(),
       isStale: () => work.isStale(),
     })
-    if (eachBatchAutoResolve) work.resolve(ours.lastOffset)
+    if (eachBatchAutoResolve && !work.wasToldToStop) work.resolve(ours.lastOffset)
   }
 }
 

@@ -7,7 +7,7 @@ import type { FetchPartition } from './fetch-partition.ts'
 import type { SessionRequest } from './fetch-session.ts'
 import type { AbortedTransaction } from './fetched-batches.ts'
 
-/** Where to start when there is no committed offset or the offset is out of range. */
+/** Where to start without a committed offset. `none` also fails for one that is out of range. */
 export type ResetPolicy = 'earliest' | 'latest' | 'none'
 
 export interface FetcherOptions {

@@ -46,6 +46,8 @@ export class FetchPartition {
   resetTimestamp = latestTimestamp
   /** In the `resetting` phase, the invalid offset that has caused the reset; otherwise -1. */
   invalidOffset = -1
+  /** The offset of the application's last `seek`; -1 if there is none. */
+  soughtOffset = -1
   /** The id of the topic being read. It changes when the topic is re-created. */
   topicId = zeroUuid
   /**

@@ -147,7 +147,9 @@ export class Positions {
     if (partition.version !== version || partition.phase !== 'resetting') return
     partition.isLookupInFlight = false
     const action = fetchActionFor('listOffsets', error)
-    if (action === 'succeed' && offset >= 0) {
+    if (action === 'succeed' && offset >= 0 && this.#hasSoughtBeyondEnd(partition, offset)) {
+      partition.reset(latestTimestamp)
+    } else if (action === 'succeed' && offset >= 0) {
       partition.seek(offset, leaderEpoch)
     } else if ((action === 'succeed' || action === 'reset') && timestamp >= 0) {
       // No record is at or after the timestamp, so start at the end.
@@ -237,9 +239,20 @@ export class Positions {
       this.#host.onEffect({ kind: 'failed', partition, error, message })
       return
     }
-    const invalidOffset = error === 'NO_OFFSET' ? -1 : partition.fetchOffset
-    partition.reset(resetPolicy === 'earliest' ? earliestTimestamp : latestTimestamp, invalidOffset)
-    if (error !== 'NO_OFFSET') this.#warn(`${message}; resetting to the ${resetPolicy} offset`)
+    if (error === 'NO_OFFSET') {
+      partition.reset(resetPolicy === 'earliest' ? earliestTimestamp : latestTimestamp)
+      return
+    }
+    // Any record of the log may be unread, also if the offset is beyond its end.
+    partition.reset(earliestTimestamp, partition.fetchOffset)
+    this.#warn(`${message}; resetting to the earliest offset`)
+  }
+
+  /** An application that seeks beyond the end has asked to pass the existing records. */
+  #hasSoughtBeyondEnd(partition: FetchPartition, logStartOffset: number): boolean {
+    const { topic, invalidOffset, soughtOffset } = partition
+    const isBeyond = invalidOffset === soughtOffset && soughtOffset > logStartOffset
+    return isBeyond && this.#host.resetPolicy(topic) === 'latest'
   }
 
   #validate(partition: FetchPartition): void {

@@ -167,7 +167,6 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
       // Stop waiting for the assignor when the signal aborts. Otherwise closing could deadlock,
       // because a custom assignor may itself be waiting for the consumer to close.
       const assigning = assignGroup(this.core, assignor, members, signal, async topics => {
-        await this.#history.compare(topics, signal)
         return this.#newPartitions.encode(await this.#history.withUncommitted(topics, signal))
       })
       const assigned = await unlessAborted(assigning, signal)

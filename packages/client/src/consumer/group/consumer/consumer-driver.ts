@@ -7,8 +7,6 @@ import { ConsumerGroupDescribe, ConsumerGroupHeartbeat, errorNameOf } from '@kla
 import type { ClientCore } from '../../../core.ts'
 import { KafkaError } from '../../../errors.ts'
 import type { ResolvedConsumerOptions } from '../../consumer-options.ts'
-import type { NewPartitions } from '../../fetch/new-partitions.ts'
-import { PartitionHistory } from '../../fetch/partition-history.ts'
 import { CoordinatorClient, codeOf, leaveTimeoutMs } from '../coordinator-client.ts'
 import { type Failure, GroupDriver, type GroupListener } from '../group-driver.ts'
 import { ConsumerMembership, instanceIdWaitMs } from './core/consumer-membership.ts'
@@ -24,16 +22,8 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   protected readonly membership: ConsumerMembership
   readonly #options: ResolvedConsumerOptions<unknown, unknown>
   readonly #coordinator: CoordinatorClient
-  readonly #history: PartitionHistory
   /** The consumer's topics; undefined before `start`. */
   #topics: ReadonlySet<string> | undefined
-  /**
-   * The topics that `#compareWithOffsets` has checked for newly added partitions. The member delays
-   * subscribing to a topic until the topic is in this set. The check has to come first, because it
-   * is unreliable once the topic's partitions are assigned.
-   */
-  #compared: ReadonlySet<string> = new Set()
-  #isComparing = false
   #hasJoined = false
   /** The coordinator's explanation of the last error. */
   #errorMessage: string | null = null
@@ -43,7 +33,6 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
     options: ResolvedConsumerOptions<unknown, unknown>,
     groupId: string,
     listener: GroupListener,
-    newPartitions: NewPartitions,
   ) {
     super(core, groupId, listener)
     this.#options = options
@@ -54,24 +43,16 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
       random,
     )
     this.#coordinator = new CoordinatorClient(core, groupId)
-    this.#history = new PartitionHistory(core, options, newPartitions)
-  }
-
-  override get isStable(): boolean {
-    return super.isStable && !this.#isComparing
   }
 
   start(topics: ReadonlySet<string>): void {
     this.#topics = topics
-    this.#compareWithOffsets(topics)
+    this.input(nowMs => this.membership.start(this.#subscribedTopics, nowMs))
   }
 
   subscribe(topics: ReadonlySet<string>): void {
     if (this.#topics === undefined) return
     this.#topics = topics
-    if (!this.#isComparing && [...topics].some(topic => !this.#compared.has(topic))) {
-      this.#compareWithOffsets(topics)
-    }
     this.input(nowMs => this.membership.subscribe(this.#subscribedTopics, nowMs))
   }
 
@@ -168,33 +149,8 @@ export class ConsumerDriver extends GroupDriver<ConsumerEffect> {
   }
 
   get #subscribedTopics() {
-    const topics = [...(this.#topics ?? [])].filter(topic => this.#compared.has(topic))
+    const topics = [...(this.#topics ?? [])]
     return new Map(topics.map(topic => [topic, this.core.metadata.cached(topic)?.topicId]))
-  }
-
-  /**
-   * Finds the partitions that were added after the group subscribed. Such partitions have no
-   * committed offset, while the topic's older partitions do. Each member runs this check itself,
-   * because a KIP-848 group has no leader to run it.
-   *
-   * The check must run before this member subscribes. After partitions are assigned, some members
-   * make their first commit sooner than others. A check at that moment would mistake the slower
-   * members' partitions for new ones.
-   */
-  #compareWithOffsets(topics: ReadonlySet<string>): void {
-    const { scope, metadata } = this.core
-    this.#isComparing = true
-    scope.spawn('compare offsets', async signal => {
-      const existing = [...topics].flatMap(topic => metadata.cached(topic) ?? [])
-      await this.#history.compare(existing, signal)
-      if (signal.aborted) return
-      this.#isComparing = false
-      this.#compared = topics
-      if (this.membership.state === 'idle') {
-        this.input(nowMs => this.membership.start(this.#subscribedTopics, nowMs))
-      }
-      this.subscribe(this.#topics ?? topics)
-    })
   }
 
   async #leave(request: Heartbeat, signal: AbortSignal): Promise<void> {
