@@ -91,8 +91,8 @@ test('only names that a release has published are @internal, and they stay decla
     /@internal\b[\s\S]*?\*\/\s*(?:export \w+ |get |readonly )?\[?(\w+)/g,
   )
   expect([...new Set([...internal].map(([, name]) => name))].sort()).toEqual([
-    ...['ClientOwner', 'Defaults', 'JobsIn', 'OwnedClient', 'acquisitionOf', 'areAny'],
-    ...['committerFor', 'constructor', 'continueAfterUndo', 'core', 'defaults'],
+    ...['ClientOwner', 'Defaults', 'JobsIn', 'OwnedClient', 'abortHandlers', 'acquisitionOf'],
+    ...['areAny', 'committerFor', 'constructor', 'continueAfterUndo', 'core', 'defaults'],
     ...['history', 'holdFailedReplays', 'own', 'ownerOf', 'replay'],
   ])
   const declared = textsOf('*.d.ts')

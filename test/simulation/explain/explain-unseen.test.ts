@@ -22,8 +22,9 @@ describe('a group', () => {
     async s => {
       await s.topic(2, [{ partition: 1, value: 'bad' }])
       s.produceEachSecond(() => inEach(2, 1))
-      // Like KafkaJS, this consumer commits only what it has processed.
+      // Like KafkaJS, this consumer commits only what it has processed: a seek replaces its start.
       const consumer = s.kafka.consumer({ groupId: s.name, topics: [s.name], autoCommit: false })
+      for (const partition of [0, 1]) consumer.seek({ topic: s.name, partition, offset: 'end' })
       void consumer.run({
         eachMessage: async ({ topic, partition, offset }) => {
           if (partition === 0) await consumer.commit([{ topic, partition, offset: offset + 1 }])

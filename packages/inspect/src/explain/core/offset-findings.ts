@@ -42,8 +42,8 @@ export function offsetOutOfRange(observed: Observations): Finding | undefined {
   const subject = capitalized(subjectText(observed))
   const seek = `klamm group seek ${shellWord(observed.name)} -t ${first(found).topic} --to start`
   const reset =
-    'A consumer resets its offset according to `auto.offset.reset`. If that setting is ' +
-    '`latest`, the consumer skips all records that are still in the log. ' +
+    "Klamm's consumers continue at the oldest record. Others follow `auto.offset.reset`, and " +
+    'with `latest` they skip all records that are still in the log. ' +
     `To read those records, stop the consumers and run \`${seek}\`.`
   return {
     code: 'offset_out_of_range',
