@@ -1,39 +1,34 @@
 // Keeps the other users of the host out of a data directory that Klamm has not created itself.
 
-import { chmodSync, realpathSync, statSync } from 'node:fs'
-import { dirname } from 'node:path'
-import type { Logger } from '@klamm/base/env'
+import { chmodSync, lstatSync, readdirSync, realpathSync } from 'node:fs'
+import { join } from 'node:path'
 import { systemCode } from '@klamm/base/node'
-import { isUnused } from './first-start.ts'
 
-const modes = { permissions: 0o7777, sticky: 0o1000, others: 0o007, othersEnter: 0o001 }
+const modes = { permissions: 0o7777, sticky: 0o1000, others: 0o007 }
 
 /**
- * A directory with data keeps its mode, because a backup tool may rely on it. The group keeps its
- * access, because containers share volumes that way.
+ * The group keeps its access, because containers share volumes that way. A directory that belongs
+ * to another user, or to all, keeps its mode. The folders in it, which have the records, are closed
+ * instead, as the storage engine does with new ones.
  */
-export function keepPrivate(directory: string, log: Logger): void {
+export function keepPrivate(directory: string): void {
   // Windows has access lists instead of modes.
-  if (process.platform === 'win32') return
-  const { mode, uid } = statSync(directory)
-  if ((mode & modes.others) === 0) return
-  // A sticky directory, such as /tmp, is meant for all users.
-  const isOwn = uid === process.geteuid?.() && (mode & modes.sticky) === 0
+  if (process.platform === 'win32' || closeToOthers(realpathSync(directory))) return
+  for (const name of readdirSync(directory)) closeToOthers(join(directory, name))
+}
+
+/** Returns whether it is a directory that other users cannot enter now. */
+function closeToOthers(path: string): boolean {
   try {
-    if (isOwn && isUnused(directory)) chmodSync(directory, mode & modes.permissions & ~modes.others)
+    const stats = lstatSync(path)
+    if (!stats.isDirectory() || (stats.mode & modes.sticky) !== 0) return false
+    if ((stats.mode & modes.others) === 0) return true
+    if (stats.uid !== process.geteuid?.()) return false
+    chmodSync(path, stats.mode & modes.permissions & ~modes.others)
+    return true
   } catch (error) {
     // Some file systems have fixed modes.
     if (systemCode(error) === undefined) throw error
+    return false
   }
-  if (!canOthersEnter(realpathSync(directory))) return
-  log.warn('other users of this host can read the data directory: run "chmod o-rwx" on it', {
-    path: directory,
-  })
-}
-
-function canOthersEnter(path: string): boolean {
-  // Node's permission model may hide the directories above.
-  if (process.permission?.has('fs.read', path) === false) return true
-  if ((statSync(path).mode & modes.othersEnter) === 0) return false
-  return dirname(path) === path || canOthersEnter(dirname(path))
 }

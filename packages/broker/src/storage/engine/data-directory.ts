@@ -275,6 +275,11 @@ export class DataDirectory {
     return this.#keepsSpares && this.#spares.take(this.environmentPath(name))
   }
 
+  /** Other users of the host cannot enter it, even if they can enter the data directory. */
+  createFolder(name: string): void {
+    mkdirSync(this.environmentPath(name), { recursive: true, mode: 0o770 })
+  }
+
   /** Call after a new LMDB environment is opened for the first time. */
   opened(name: string): void {
     this.#spares.opened(this.environmentPath(name))

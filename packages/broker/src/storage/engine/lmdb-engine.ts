@@ -147,6 +147,7 @@ class Engine implements StorageEngine {
     if (!isNew && isFlushing) this.#directory.syncData(name)
     const path = this.#directory.environmentPath(name)
     const isReused = isNew && isAppendOnly && this.#directory.createFromSpare(name)
+    if (isNew && !isReused) this.#directory.createFolder(name)
     using stack = new DisposableStack()
     const file = stack.use(new LmdbFile(name, path, options))
     const check = isNew ? undefined : checkExisting(file, options, this.#disk, this.#log)

@@ -135,7 +135,7 @@ export function* copyIntact(
   { bootId, flushed }: UnsyncedMarker,
   target: string,
 ): Generator<Salvaged> {
-  mkdirSync(target, { recursive: true })
+  mkdirSync(target, { recursive: true, mode: 0o770 })
   let previous: { readonly id: number; readonly keys: KeyRange | undefined } | undefined
   let isAfterGap = false
   const copyOne = (name: string): Salvaged['outcome'] => {
