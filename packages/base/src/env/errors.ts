@@ -40,7 +40,15 @@ export class TimeoutError extends Error {
   override readonly name = 'TimeoutError'
 }
 
+/** As in `user:password@host`, but not in `https://user@host` or the voters `1@a:9192,2@b:9192`. */
+const passwordInAddress = /:(?!\d+,)[^\s'"/:]{1,256}@/g
+
 /** Invalid configuration from the operator. Reported as one readable sentence, with exit code 1. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError'
+
+  /** Messages quote the value received, and any address in one may have a password. */
+  constructor(message: string, options?: ErrorOptions) {
+    super(message.replaceAll(passwordInAddress, ':***@'), options)
+  }
 }

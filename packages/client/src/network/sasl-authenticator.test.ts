@@ -14,7 +14,7 @@ import { expect, test } from 'vitest'
 import { openCore } from '../core.ts'
 import { ourSasl } from '../kafkajs/sasl.ts'
 import { FakeCluster } from '../testing/fake-cluster.ts'
-import type { SaslOptions } from './sasl-options.ts'
+import { checkSasl, type SaslOptions } from './sasl-options.ts'
 
 const alice = { username: 'alice', password: 'right' }
 const fine = { errorCode: 0, errorMessage: null, authBytes: new Uint8Array(), sessionLifetimeMs: 0 }
@@ -228,4 +228,8 @@ test('a connection timeout names the token provider that it waited for', async (
     retriable: true,
     message: expect.stringContaining('`oauthBearerProvider` has not returned'),
   })
+})
+
+test('a string in the place of the options is not quoted', () => {
+  expect(() => checkSasl('alice:hunter2' as never)).toThrow(/^sasl: it must be an object$/)
 })

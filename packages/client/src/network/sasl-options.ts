@@ -48,6 +48,8 @@ export function checkSasl(options: SaslOptions): void {
 }
 
 function problemWith(options: SaslOptions): string | undefined {
+  // The TypeError of `in` would quote a string, which may be the password.
+  if (typeof options !== 'object' || options === null) return 'it must be an object'
   if ('authenticate' in options) return undefined
   switch (options.mechanism) {
     case 'oauthbearer':

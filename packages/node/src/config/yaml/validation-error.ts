@@ -35,6 +35,9 @@ const secretKeys = new Set<PropertyKey>([
   'truststorePassword',
 ])
 
+/** Maps whose secret may be given in their place by mistake. Their other members are shown. */
+const secretHolders = new Set(['peers', 'peers.tls'])
+
 /**
  * Matches text such as `password=hunter2`. If the user mistypes the `: ` after a YAML key, the
  * secret can become part of a key or of another value. An error message must not print it.
@@ -73,7 +76,9 @@ function invalidValue(issue: z.core.$ZodIssue, input: unknown, source: string | 
   const value = issue.path.reduce<unknown>((part, key) => Object(part)[key], input)
   if (value === undefined) return `${at} is required`
   if (value === null) return `${at} has no value`
-  const isShown = typeof value !== 'object' && !issue.path.some(key => secretKeys.has(key))
+  const isSecret =
+    issue.path.some(key => secretKeys.has(key)) || secretHolders.has(pathText(issue.path))
+  const isShown = typeof value !== 'object' && !isSecret
   const got = isShown && issue.code !== 'invalid_key' ? `, got '${shortened(`${value}`)}'` : ''
   return `${at} ${ruleOf(issue)}${got}`
 }
