@@ -12,7 +12,15 @@ import { Empty, ErrorNotice, Loading, Notice } from './components/states.tsx'
 import { Plain } from './components/text.tsx'
 import { showToast, ToastHost } from './components/toast.tsx'
 import { LimitedViewNotice } from './components/visibility.tsx'
-import { apiUrl, asError, iconUrl, isPathSegment, request, session } from './lib/api.ts'
+import {
+  apiUrl,
+  asError,
+  iconUrl,
+  isPathSegment,
+  loadSession,
+  request,
+  session,
+} from './lib/api.ts'
 import { href } from './lib/route.ts'
 import { useRoute } from './lib/router.ts'
 import { useStore } from './lib/store.ts'
@@ -49,7 +57,7 @@ export function App() {
   const current = useStore(session)
   const [error, setError] = useState<Error | undefined>(undefined)
   const load = (): void => {
-    request<Session>('GET', apiUrl('session')).then(loaded => session.set(loaded), setError)
+    loadSession().catch(setError)
   }
   useEffect(load, [])
   if (current === undefined) {

@@ -69,7 +69,9 @@ async function produced(): Promise<void> {
 }
 
 async function api(path: string) {
-  return await page.request.get(`${root}api/v1/topics/${path}`)
+  const key = await page.evaluate<string>(`localStorage.getItem('klamm-key ${root.slice(0, -1)}')`)
+  const headers = { 'klamm-console-key': key }
+  return await page.request.get(`${root}api/v1/topics/${path}`, { headers })
 }
 
 async function screenshots(name: string): Promise<void> {

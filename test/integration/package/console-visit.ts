@@ -8,6 +8,7 @@ import { get, type IncomingMessage } from 'node:http'
 
 /** Follows redirects, accepts compression, and sends a cookie only below its path. */
 class Visitor {
+  key = ''
   readonly #cookies = new Map<string, { readonly path: string; readonly pair: string }>()
 
   async fetch(start: URL | string, init: RequestInit = {}): Promise<Response> {
@@ -18,7 +19,12 @@ class Visitor {
         .filter(({ path }) => `${pathname}/`.startsWith(path.replace(/\/?$/, '/')))
         .map(({ pair }) => pair)
         .join('; ')
-      const headers = { cookie, 'accept-encoding': 'gzip, br', ...init.headers }
+      const headers = {
+        cookie,
+        'klamm-console-key': this.key,
+        'accept-encoding': 'gzip, br',
+        ...init.headers,
+      }
       const response = await fetch(url, { ...init, headers, redirect: 'manual' })
       for (const line of response.headers.getSetCookie()) {
         const [pair = ''] = line.split(';')
@@ -86,8 +92,15 @@ async function openPage(url: string, root: string): Promise<Visitor> {
   const page = await visitor.fetch(url, { headers: { accept: 'text/html' } })
   const html = await page.text()
   assert.equal(page.status, 200, html)
-  assert.equal(page.url.replace(/\/$/, ''), root)
+  const [address = '', token] = page.url.split('?token=')
+  assert.equal(address.replace(/\/$/, ''), root)
   assert.match(page.headers.get('content-security-policy') ?? '', /^default-src 'none'/)
+  const session = await visitor.fetch(`${root}/api/v1/session`, {
+    method: 'POST',
+    body: JSON.stringify({ token }),
+    headers: { 'content-type': 'application/json', 'klamm-console-path': new URL(root).pathname },
+  })
+  visitor.key = ((await session.json()) as { key: string }).key
   assert.deepEqual(visitor.cookiePaths, [new URL(root).pathname])
   const links = Array.from(html.matchAll(/(?:href|src)="([^"]*)"/g), ([, link = '']) => link)
   const files = links.map(link => new URL(link, page.url).href)

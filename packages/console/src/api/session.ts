@@ -21,11 +21,21 @@ export interface Session {
 
 /**
  * POST /api/v1/session, with a token or with a user name and password, depending on
- * `Session.needs`. Responds with the new `Session`.
+ * `Session.needs`. Responds with a `NewSession`, and sets a cookie.
  */
 export type SessionRequest =
   | { readonly token: string }
   | { readonly username: string; readonly password: string }
+
+export interface NewSession extends Session {
+  /**
+   * Every later request needs it beside the cookies, in the header Klamm-Console-Key or in the
+   * `KeyParameter` of its query. It replaces the previous key.
+   */
+  readonly key: string
+}
+
+export type KeyParameter = 'consoleKey'
 
 // DELETE /api/v1/session logs the user out. The response is a `Session` that describes the state
 // after the logout.

@@ -16,6 +16,7 @@ import { callTimeoutMs } from './limits.ts'
 import { type Arrival, restoreRequest } from './node-request.ts'
 import type { Settings } from './options.ts'
 import { ownerAccessCheck } from './owner-access.ts'
+import { permissionsOf } from './permissions.ts'
 import { apiRoutes } from './routes/index.ts'
 import { sessionRoutes } from './routes/session.ts'
 import { type Mount, Sessions } from './sessions.ts'
@@ -57,7 +58,7 @@ export class App {
       .route('/api/v1', sessionRoutes(settings, this.#sessions))
       .use('/api/*', this.#authenticate, rejectChanges(settings.readOnly === true))
       .route('/api/v1', apiRoutes(settings, this.#log))
-      .route('/', uiRoutes(this.#sessions))
+      .route('/', uiRoutes())
       .notFound(c => {
         const { fullPath, basePath, path } = c.env
         const hint = path.startsWith('/api/') ? '' : `; its basePath is ${basePath || '/'}`
@@ -100,6 +101,8 @@ export class App {
 
   readonly #authenticate: MiddlewareHandler<AppEnv> = async (c, next) => {
     const user = this.#sessions.require(c).open()
+    // Fails once the cluster has ended the login. Routes may respond from a cache, or ask no broker.
+    if (this.#settings.login !== undefined) await permissionsOf(user.context)
     if (this.#settings.isOwnerByDefault) await this.#checkOwnerAccess(user.context)
     const { signal } = c.req.raw
     // Node 20 warns if more than ten concurrent calls listen to one signal, so remove the limit.

@@ -45,7 +45,7 @@ beforeAll(async () => {
   ])
   root = await testConsole({ cluster })
   bob = new TestBrowser(root.url)
-  await bob.fetch(root.url)
+  await bob.open(root.url)
   for (const [username, browser] of Object.entries({ root, bob })) {
     await browser.post('/session', { username, password: `secret of ${username}` })
   }

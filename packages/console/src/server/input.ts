@@ -5,6 +5,7 @@ import { parseJson, readBody } from '@klamm/http/body'
 import { ApiError } from '@klamm/http/errors'
 import type { Context } from 'hono'
 import { z } from 'zod'
+import { keyParameter } from './sessions.ts'
 
 /** A query parameter with a decimal integer. */
 export function integerParameter(min: number, max = Number.MAX_SAFE_INTEGER) {
@@ -35,7 +36,9 @@ export const defaultFlagParameter = z
 
 /** An empty parameter counts as omitted. */
 export function queryOf<S extends z.ZodType>(c: Context, schema: S): z.output<S> {
-  const given = Object.entries(c.req.query()).filter(([, value]) => value !== '')
+  const given = Object.entries(c.req.query()).filter(
+    ([name, value]) => value !== '' && name !== keyParameter,
+  )
   return checked(schema, Object.fromEntries(given), 'the query')
 }
 

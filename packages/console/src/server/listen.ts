@@ -1,8 +1,9 @@
 // Starts a standalone HTTP server that serves the console.
 
+import { ConfigError } from '@klamm/base/env'
 import { listen } from '@klamm/http/listen'
 import { createConsole } from './console.ts'
-import type { ConsoleOptions } from './options.ts'
+import { type ConsoleOptions, settingsOf } from './options.ts'
 
 /** Options of `startConsole`. */
 export interface ConsoleServerOptions extends ConsoleOptions {
@@ -25,6 +26,13 @@ const defaultPort = 9480
 /** Rejects with ConfigError if an option is invalid or the given port is in use. */
 export async function startConsole(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const { host = '127.0.0.1', port, ...rest } = options
+  const isLocal = /^(?:localhost|::1|127(?:\.\d+){3})$/i.test(host)
+  if (!isLocal && settingsOf(rest).login !== undefined && !rest.allowedHosts?.length) {
+    throw new ConfigError(
+      `passwords would travel to the console on ${host} in clear text: listen on 127.0.0.1, or ` +
+        'put a TLS proxy in front of it and add its name to allowedHosts (--allowed-host)',
+    )
+  }
   const web = createConsole(rest)
   const listener = await listen(web.handler, { name: 'the console', host, port, defaultPort })
   const query = web.token === undefined ? '' : `?token=${encodeURIComponent(web.token)}`

@@ -4,7 +4,7 @@ import { TestClock } from '@klamm/base/testing'
 import { startTestCluster, type TestCluster } from '@klamm/testing'
 import { Hono } from 'hono'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createConsole } from '../index.ts'
+import { createConsole, startConsole } from '../index.ts'
 import { idleMs, loginMs, maxLoginsPerUser } from './limits.ts'
 import { settingsOf } from './options.ts'
 import { type Mount, Sessions } from './sessions.ts'
@@ -38,7 +38,7 @@ function logIn(browser: TestBrowser, username: string, password = `secret of ${u
 
 async function visitor(): Promise<TestBrowser> {
   const browser = new TestBrowser(root.url)
-  await browser.fetch(root.url)
+  await browser.open(root.url)
   return browser
 }
 
@@ -66,6 +66,12 @@ test('a visitor needs the token and a password, and logging out ends the session
   expect((await bob.request('DELETE', '/session')).body).toMatchObject({ needs: 'login' })
   for (const [name, value] of copied) bob.cookies.set(name, value)
   expect((await bob.request('GET', '/topics')).status).toBe(401)
+})
+
+test("a login's cookies, which other ports of the host receive, do not open it", async () => {
+  const other = await visitor()
+  for (const [name, value] of root.cookies) other.cookies.set(name, value)
+  expect((await other.request('GET', '/topics')).body.error.code).toBe('LOGIN_REQUIRED')
 })
 
 test("a user's ACLs apply to lists, records, metrics and faults, and changes are audited", async () => {
@@ -139,7 +145,7 @@ test("a user's ACLs apply to counting, exporting and changing jobs, and changes 
   await expect.poll(audited).toEqual(expect.arrayContaining(events))
 })
 
-test('a deleted user is logged out at their next connection', async () => {
+test('a deleted user is logged out', async () => {
   const name = '../carol <b>'
   expect((await root.request('PUT', '/users', { name, password: 'p' })).status).toBe(200)
   const mechanisms = ['scram-sha-256', 'scram-sha-512']
@@ -147,11 +153,37 @@ test('a deleted user is logged out at their next connection', async () => {
   await root.post('/acls', { ...acl, principal: `User:${name}`, operation: 'read' })
   const carol = await visitor()
   await logIn(carol, name, 'p')
+  await carol.get('/topics/open/messages')
   await root.request('DELETE', `/users?name=${encodeURIComponent(name)}`)
   expect((await carol.request('GET', '/topics/open/messages')).body.error.code).toBe(
     'LOGIN_REQUIRED',
   )
   expect(await carol.get('/session')).toMatchObject({ needs: 'login' })
+})
+
+test('a visitor who changes their own password is logged out, also where a cache responds', async () => {
+  await root.request('PUT', '/users', { name: 'dan', password: 'old' })
+  const resource = { resourceType: 'cluster', resourceName: 'kafka-cluster' }
+  await root.post('/acls', { ...acl, ...resource, principal: 'User:dan', operation: 'alter' })
+  const kafka = { brokers: cluster.bootstrapServers }
+  await using dan = await testConsole({ kafka, login: 'scram-sha-256' })
+  const other = await visitor()
+  await Promise.all([logIn(dan, 'dan', 'old'), logIn(other, 'dan', 'old')])
+  await other.get('/series')
+  expect((await dan.request('PUT', '/users', { name: 'dan', password: 'new' })).status).toBe(200)
+  const code = async () => (await other.request('GET', '/series')).body.error?.code
+  await expect.poll(code, { timeout: 20_000 }).toBe('LOGIN_REQUIRED')
+  expect((await logIn(other, 'dan', 'old')).status).toBe(401)
+})
+
+test('logins beyond loopback need the name of a proxy', async () => {
+  await expect(startConsole({ cluster, host: '0.0.0.0', port: 0 })).rejects.toThrow('clear text')
+})
+
+test('the only super user cannot delete herself', async () => {
+  const { body } = await root.request('DELETE', '/users?name=root')
+  expect(body.error.message).toContain('No super user')
+  expect((await root.get('/users', { search: 'root' })).items[0].mechanisms).toHaveLength(2)
 })
 
 test('users can log in to a cluster that is specified by client options', async () => {
@@ -198,9 +230,9 @@ test('a console without a login stops serving when ACLs are turned on', async ()
 test('sessions are limited per user, close their idle clients, and expire on time', async () => {
   const clock = new TestClock()
   const sessions = new Sessions(settingsOf({ cluster }), clock)
-  const users: Awaited<ReturnType<Sessions['logIn']>>[] = []
+  const users: Awaited<ReturnType<Sessions['logIn']>>['user'][] = []
   const app = new Hono<{ Bindings: Mount }>().get('/', async c => {
-    users.push(await sessions.logIn(c, 'bob', 'secret of bob'))
+    users.push((await sessions.logIn(c, 'bob', 'secret of bob')).user)
     return c.body(null)
   })
   for (let i = 0; i <= maxLoginsPerUser; i++) await app.request('/', {}, { basePath: '' })

@@ -60,21 +60,27 @@ async function* tail(path: string, browser: TestBrowser = web) {
 }
 
 describe('guards', () => {
-  test('the token is exchanged for a cookie and removed from the URL', async () => {
+  test('the token is exchanged for a cookie and a key, and neither opens the API alone', async () => {
     const browser = new TestBrowser(web.url)
     expect(await browser.get('/session')).toMatchObject({ needs: 'token', canInjectFaults: false })
-    await browser.fetch('?token=not-the-token-of-this-console')
     expect(await browser.post('/session', { token: 'x' })).toMatchObject(
       failure(401, 'TOKEN_REQUIRED'),
     )
     for (const path of ['/topics', '/overview', '/faults', '/topics/a/tail', '/nothing']) {
       expect(await browser.request('GET', path)).toMatchObject(failure(401, 'TOKEN_REQUIRED'))
     }
-    const { status, headers } = await browser.fetch(web.url)
-    expect([status, headers.get('location')]).toEqual([303, './'])
+    const token = new URL(web.url).searchParams.get('token')
+    const { headers } = await browser.post('/session', { token })
     expect(headers.get('set-cookie')).toMatch(/; Path=\/; HttpOnly; SameSite=Strict$/)
-    expect(headers.get('set-cookie')).not.toContain(new URL(web.url).searchParams.get('token'))
+    expect(headers.get('set-cookie')).not.toContain(token)
     expect(await browser.get('/session')).toMatchObject({ needs: null, canInjectFaults: true })
+    const cookie = headers.get('set-cookie')!.split(';')[0]!
+    const statusOf = async (consoleKey: string, headers = {}) =>
+      (await fetch(`${browser.base}api/v1/topics?consoleKey=${consoleKey}`, { headers })).status
+    expect(await statusOf(browser.key, { cookie })).toBe(200)
+    expect(await statusOf('', { cookie })).toBe(401)
+    expect(await statusOf(cookie.split('=')[1]!, { cookie })).toBe(401)
+    expect(await statusOf(browser.key)).toBe(401)
   })
 
   test('every response forbids foreign scripts, frames and caching', async () => {
@@ -191,10 +197,7 @@ describe('entry points', () => {
     await using handler = createConsole({ kafka: cluster.client(), basePath: '/admin/kafka' })
     using server = await serve(handler.handler)
     const browser = new TestBrowser(`${server.url}/admin/kafka/`)
-    const bare = await browser.fetch(`/admin/kafka?token=${handler.token}`)
-    const inside = new URL(bare.headers.get('location')!, bare.url)
-    expect(inside.href).toBe(`${browser.base}index.html?token=${handler.token}`)
-    const { headers } = await browser.fetch(inside.href)
+    const { headers } = await browser.post('/session', { token: handler.token })
     expect(headers.get('set-cookie')).toContain('Path=/admin/kafka;')
     expect(await browser.get('/topics')).toHaveProperty('items')
     expect((await browser.fetch('/api/v1/topics')).status).toBe(404)

@@ -1,15 +1,19 @@
-// Authenticates requests, using two independent cookies. The token cookie proves that the browser
-// presented the console's token, and needs no server-side state. The login cookie identifies a
-// login session, which has its own Kafka clients.
+// Authenticates requests. A browser proves two things independently: that it has presented the
+// console's token, which needs no server-side state, and that it has a login session, which has its
+// own Kafka clients.
+//
+// Each proof has two halves. One is a cookie, which browsers also send to every other port of the
+// host. The other is a part of the page's key, which only the console's own origin can read, but
+// which appears in the URLs of downloads. Neither opens anything alone.
 
-import { randomBytes } from 'node:crypto'
 import type { Clock, Timer } from '@klamm/base/env'
 import { Kafka, KafkaError, type KafkaOptions, type PasswordSasl } from '@klamm/client'
 import { ApiError } from '@klamm/http/errors'
 import { hostOf } from '@klamm/http/host'
-import { hashOf, isSame } from '@klamm/http/token'
+import { hashOf, isSame, newToken } from '@klamm/http/token'
 import type { Context } from 'hono'
 import { getCookie, setCookie } from 'hono/cookie'
+import type { KeyParameter } from '../api/session.ts'
 import { callTimeoutMs, loginMs, maxLogins, maxLoginsPerUser, maxPendingLogins } from './limits.ts'
 import { registryOptionsOf, type Settings } from './options.ts'
 import { type Access, User } from './user.ts'
@@ -37,14 +41,21 @@ interface Login {
   readonly expiry: Timer
 }
 
+/** What a browser has proved. The page's key has one part for each, in this order. */
+const proofs = ['token', 'login'] as const
+
+type Proof = (typeof proofs)[number]
+
 const clientId = 'klamm-console'
+
+export const keyParameter: KeyParameter = 'consoleKey'
 
 export class Sessions {
   readonly #settings: Settings
   readonly #clock: Clock
   /** The user that all requests share if the console has no login. */
   readonly #shared: User | undefined
-  /** Login sessions, keyed by the hash of their cookie, least recently used first. */
+  /** Login sessions, keyed by `loginIdOf`, least recently used first. */
   readonly #logins = new Map<string, Login>()
   readonly #pending = new Set<User>()
 
@@ -56,22 +67,24 @@ export class Sessions {
 
   /**
    * Whether the request proves that its sender knows the console's access token, through either the
-   * token cookie or a Bearer header. Always true if the console has no token.
+   * cookie and the key, or a Bearer header. Always true if the console has no token.
    */
   hasToken(c: MountedContext): boolean {
     const { token } = this.#settings
     if (token === undefined) return true
-    const hasCookie = isSame(cookieOf(c, 'token'), tokenCookieValue(token))
-    return hasCookie || isSame(c.req.header('authorization') ?? '', `Bearer ${token}`)
+    const { cookie, key } = halvesOfToken(token)
+    const hasBoth = isSame(`${cookieOf(c, 'token')} ${keyOf(c, 'token')}`, `${cookie} ${key}`)
+    return hasBoth || isSame(c.req.header('authorization') ?? '', `Bearer ${token}`)
   }
 
-  /** Checks the given console access token and, if it is correct, sets the token cookie. */
-  acceptToken(c: MountedContext, given: string): boolean {
+  /** Sets the cookie and returns the page's new key, or undefined if the token is wrong. */
+  acceptToken(c: MountedContext, given: string): string | undefined {
     const { token } = this.#settings
-    if (token === undefined) return true
-    if (!isSame(given, token)) return false
-    setOwnCookie(c, 'token', tokenCookieValue(token))
-    return true
+    if (token === undefined) return keyWith(c, 'token', '')
+    if (!isSame(given, token)) return undefined
+    const { cookie, key } = halvesOfToken(token)
+    setOwnCookie(c, 'token', cookie)
+    return keyWith(c, 'token', key)
   }
 
   /**
@@ -80,11 +93,11 @@ export class Sessions {
    */
   userOf(c: MountedContext): User | undefined {
     if (this.#shared !== undefined) return this.#shared
-    const key = hashOf(cookieOf(c, 'login'))
-    const login = this.#logins.get(key)
+    const id = loginIdOf(c)
+    const login = this.#logins.get(id)
     if (login === undefined) return undefined
-    this.#logins.delete(key)
-    this.#logins.set(key, login)
+    this.#logins.delete(id)
+    this.#logins.set(id, login)
     return login.user
   }
 
@@ -102,7 +115,11 @@ export class Sessions {
   }
 
   /** Logs the user in. A broker checks the password, on a new connection. */
-  async logIn(c: MountedContext, username: string, password: string): Promise<User> {
+  async logIn(
+    c: MountedContext,
+    username: string,
+    password: string,
+  ): Promise<{ readonly user: User; readonly key: string }> {
     const { login: mechanism } = this.#settings
     if (mechanism === undefined) throw new ApiError('INVALID_REQUEST', 'login is disabled')
     if (this.#pending.size >= maxPendingLogins) {
@@ -120,27 +137,28 @@ export class Sessions {
     } finally {
       this.#pending.delete(user)
     }
-    const id = randomBytes(32).toString('base64url')
+    const [cookie, key] = [newToken(), newToken()]
+    const id = hashOf(`${cookie} ${key}`)
     // End this browser's previous session first, so that it does not count against the limits.
-    const ended = [this.#end(hashOf(cookieOf(c, 'login'))), this.#evictLoginIfAtLimit(username)]
-    const expiry = this.#clock.setTimer(loginMs, () => void this.#end(hashOf(id)))
-    this.#logins.set(hashOf(id), { user, expiry })
-    setOwnCookie(c, 'login', id)
+    const ended = [this.#end(loginIdOf(c)), this.#evictLoginIfAtLimit(username)]
+    const expiry = this.#clock.setTimer(loginMs, () => void this.#end(id))
+    this.#logins.set(id, { user, expiry })
+    setOwnCookie(c, 'login', cookie)
     await Promise.all(ended)
-    return user
+    return { user, key: keyWith(c, 'login', key) }
   }
 
   /** Ends the request's login session. Returns false if it has none. */
   async logOut(c: MountedContext): Promise<boolean> {
-    const key = hashOf(cookieOf(c, 'login'))
-    if (!this.#logins.has(key)) return false
+    const id = loginIdOf(c)
+    if (!this.#logins.has(id)) return false
     setOwnCookie(c, 'login', '')
-    await this.#end(key)
+    await this.#end(id)
     return true
   }
 
   async close(): Promise<void> {
-    const ended = [...this.#logins.keys()].map(key => this.#end(key))
+    const ended = [...this.#logins.keys()].map(id => this.#end(id))
     await Promise.all([...ended, ...[this.#shared, ...this.#pending].map(user => user?.close())])
   }
 
@@ -152,9 +170,9 @@ export class Sessions {
     if (oldest !== undefined) await this.#end(oldest[0])
   }
 
-  async #end(key: string): Promise<void> {
-    const login = this.#logins.get(key)
-    this.#logins.delete(key)
+  async #end(id: string): Promise<void> {
+    const login = this.#logins.get(id)
+    this.#logins.delete(id)
     login?.expiry.cancel()
     await login?.user.close()
   }
@@ -162,12 +180,13 @@ export class Sessions {
   #access(sasl?: PasswordSasl): Access {
     const credentials = sasl && { username: sasl.username, password: sasl.password }
     return {
-      connect: () => this.#kafka(sasl && { sasl }),
+      // A retry would outlast the check of the login, which then could not end it.
+      connect: () => this.#kafka(sasl && { sasl, authenticationRetryMs: 0 }),
       registryOptions: () => registryOptionsOf(this.#settings, credentials),
     }
   }
 
-  #kafka(login?: Pick<KafkaOptions, 'sasl'>): Kafka {
+  #kafka(login?: Pick<KafkaOptions, 'sasl' | 'authenticationRetryMs'>): Kafka {
     const { broker, cluster, kafka } = this.#settings
     // The page shows each failure.
     const own = { clientId, requestTimeoutMs: callTimeoutMs, logger: 'silent' } as const
@@ -183,18 +202,31 @@ export class Sessions {
 }
 
 /** Browsers send a host's cookies to all of its ports, so cookie names include the port. */
-function cookieName(c: MountedContext, kind: 'token' | 'login'): string {
+function cookieName(c: MountedContext, kind: Proof): string {
   return `klamm_${kind}_${/:(\d+)$/.exec(hostOf(c))?.[1] ?? 'default'}`
 }
 
-function cookieOf(c: MountedContext, kind: 'token' | 'login'): string {
+function cookieOf(c: MountedContext, kind: Proof): string {
   return getCookie(c as Context, cookieName(c, kind)) ?? ''
 }
 
+/** Links and EventSource cannot send a header, so they have the key in their URL. */
+function keyOf({ req }: MountedContext, kind: Proof): string {
+  const key = req.header('klamm-console-key') ?? req.query(keyParameter) ?? ''
+  return key.split('.')[proofs.indexOf(kind)] ?? ''
+}
+
+function keyWith(c: MountedContext, kind: Proof, part: string): string {
+  return proofs.map(each => (each === kind ? part : keyOf(c, each))).join('.')
+}
+
+function loginIdOf(c: MountedContext): string {
+  return hashOf(`${cookieOf(c, 'login')} ${keyOf(c, 'login')}`)
+}
+
 /** An empty value deletes the cookie. */
-function setOwnCookie(c: MountedContext, kind: 'token' | 'login', value: string): void {
+function setOwnCookie(c: MountedContext, kind: Proof, value: string): void {
   setCookie(c as Context, cookieName(c, kind), value, {
-    // Hono's default is `/`; an empty path leaves the attribute out.
     path: cookiePathOf(c),
     httpOnly: true,
     sameSite: 'Strict',
@@ -206,15 +238,14 @@ function setOwnCookie(c: MountedContext, kind: 'token' | 'login', value: string)
 
 /**
  * The console's path as the browser sees it, which is longer than `basePath` if a proxy or a
- * framework has removed a prefix. The page sends it. When a browser opens the URL with the token,
- * the result is empty, and the browser takes the directory of that URL (RFC 6265, 5.1.4).
+ * framework has removed a prefix. The page sends it.
  */
 function cookiePathOf({ req, env }: MountedContext): string {
-  if (req.method === 'GET' && req.header('accept')?.includes('text/html')) return ''
   const sent = req.header('klamm-console-path') ?? ''
   return /^\/[!-:<-~]*$/.test(sent) ? sent : env.basePath || '/'
 }
 
-function tokenCookieValue(token: string): string {
-  return hashOf(`klamm console cookie ${token}`)
+function halvesOfToken(token: string): Record<'cookie' | 'key', string> {
+  const half = (name: string): string => hashOf(`klamm console ${name} ${token}`)
+  return { cookie: half('cookie'), key: half('key') }
 }

@@ -1,26 +1,17 @@
-// Serves the files of the browser UI, which contain no data and need no session, and exchanges the
-// token in the URL for a cookie.
+// Serves the files of the browser UI, which contain no data and need no session.
 //
 // The page is served with and without a trailing slash. Frameworks and proxies redirect one to the
 // other, so a redirect of our own could form a loop. All URLs are relative, because a proxy may
 // have removed the start of the path.
 
 import { Hono } from 'hono'
-import type { Mount, Sessions } from './sessions.ts'
+import type { Mount } from './sessions.ts'
 import { loadAssets } from './ui-assets.ts'
 
-export function uiRoutes(sessions: Sessions) {
+export function uiRoutes() {
   return new Hono<{ Bindings: Mount }>().get('/:name?', async c => {
-    const { search, searchParams } = new URL(c.req.url)
     const { fullPath, basePath } = c.env
     const directory = fullPath === basePath ? directoryOf(basePath) : undefined
-    const token = searchParams.get('token')
-    if (token !== null) {
-      // The cookie belongs to the directory of the URL that sets it.
-      if (directory !== undefined) return c.redirect(`${directory}index.html${search}`, 303)
-      sessions.acceptToken(c, token)
-      return c.redirect('./', 303)
-    }
     const asset = (await loadAssets()).get(c.req.param('name') ?? 'index.html')
     if (asset === undefined) return await c.notFound()
     const headers = { 'content-type': asset.type, 'cache-control': 'no-cache', etag: asset.etag }

@@ -2,8 +2,9 @@
 // under any mount path, with or without a trailing slash.
 
 import type { ErrorResponse } from '../../src/api/common.ts'
-import type { Session } from '../../src/api/session.ts'
+import type { KeyParameter, NewSession, Session, SessionRequest } from '../../src/api/session.ts'
 import { type Query, queryString } from './route.ts'
+import { storage } from './storage.ts'
 import { Store } from './store.ts'
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
@@ -29,6 +30,41 @@ export class ApiError extends Error {
 
 /** The console's URL, without a trailing slash. */
 const root = new URL('.', import.meta.url).href.slice(0, -1)
+
+/** Several consoles may share an origin. */
+const keyName = `klamm-key ${root}`
+
+/** For a browser that blocks site data. */
+let ownKey = ''
+
+/** All tabs share the key, as they share the cookies that it belongs to. */
+function pageKey(): string {
+  return storage()?.getItem(keyName) ?? ownKey
+}
+
+/** For a link or an EventSource, which cannot send the key in a header. */
+export function withKey(url: string): string {
+  const parameter: KeyParameter = 'consoleKey'
+  return `${url}${url.includes('?') ? '&' : '?'}${parameter}=${pageKey()}`
+}
+
+export async function startSession(body: SessionRequest): Promise<void> {
+  const { key, ...started } = await request<NewSession>('POST', apiUrl('session'), { body })
+  ownKey = key
+  storage()?.setItem(keyName, key)
+  session.set(started)
+}
+
+/** The token in the page's URL, which must not stay in the address bar. */
+const token = new URLSearchParams(location.search).get('token')
+if (token !== null)
+  history.replaceState(null, '', location.origin + location.pathname + location.hash)
+
+export async function loadSession(): Promise<void> {
+  // After a failure the page asks for the token, unless the browser has presented it earlier.
+  if (token !== null) await startSession({ token }).catch(() => {})
+  if (session.value === undefined) session.set(await request<Session>('GET', apiUrl('session')))
+}
 
 export const iconUrl = `${root}/icon.svg`
 
@@ -58,6 +94,7 @@ export async function request<T>(
     headers: {
       // For the path of cookies. A proxy may hide it from the server.
       'Klamm-Console-Path': new URL(root).pathname,
+      'Klamm-Console-Key': pageKey(),
       ...(body !== undefined && { 'Content-Type': 'application/json' }),
     },
     body: body === undefined ? null : JSON.stringify(body),

@@ -1,5 +1,6 @@
 // The light or dark theme. The page follows the system's theme until the user switches it.
 
+import { storage } from './storage.ts'
 import { Store } from './store.ts'
 
 type Theme = 'light' | 'dark'
@@ -29,13 +30,4 @@ export function toggleTheme(): void {
 function show(next: Theme): void {
   document.documentElement.dataset.theme = next
   theme.set(next)
-}
-
-/** Undefined if the browser blocks site data. */
-function storage(): Storage | undefined {
-  try {
-    return localStorage
-  } catch {
-    return undefined
-  }
 }

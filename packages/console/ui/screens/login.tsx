@@ -2,10 +2,10 @@
 // user.
 
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { Session, SessionRequest } from '../../src/api/session.ts'
+import type { SessionRequest } from '../../src/api/session.ts'
 import { Input } from '../components/fields.tsx'
 import { ErrorNotice } from '../components/states.tsx'
-import { apiUrl, asError, iconUrl, request, session } from '../lib/api.ts'
+import { asError, iconUrl, startSession } from '../lib/api.ts'
 import { textOf } from '../lib/form-values.ts'
 
 export function LoginScreen({ needs }: { needs: 'token' | 'login' }) {
@@ -21,10 +21,7 @@ export function LoginScreen({ needs }: { needs: 'token' | 'login' }) {
         ? { token: textOf(form, 'token').trim() }
         : { username: textOf(form, 'username'), password: textOf(form, 'password') }
     setState({ isBusy: true })
-    request<Session>('POST', apiUrl('session'), { body }).then(
-      started => session.set(started),
-      caught => setState({ isBusy: false, error: asError(caught) }),
-    )
+    startSession(body).catch(caught => setState({ isBusy: false, error: asError(caught) }))
   }
   return (
     <main class="centered">

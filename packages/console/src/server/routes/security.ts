@@ -1,6 +1,6 @@
 // SCRAM users and ACLs.
 
-import { aclOperations, KafkaError, type ScramMechanism } from '@klamm/client'
+import { aclOperations, KafkaError, type ScramMechanism, type ScramPassword } from '@klamm/client'
 import { ApiError } from '@klamm/http/errors'
 import { Hono } from 'hono'
 import { z } from 'zod'
@@ -29,6 +29,23 @@ const acl: z.ZodType<Acl> = z.strictObject({
   host: name,
 })
 
+/**
+ * Sends one request if it can: a change of the visitor's own password ends the login, so a second
+ * request would fail and leave the old password valid for the other mechanism.
+ */
+async function alterUser(
+  { admin, call }: ConsoleEnv['Variables']['context'],
+  passwords: readonly ScramPassword[],
+): Promise<void> {
+  try {
+    await admin.alterScramUsers(passwords, call)
+  } catch (error) {
+    // Apache Kafka rejects a request that changes a user twice.
+    if (!KafkaError.is(error) || error.code !== 'DUPLICATE_RESOURCE') throw error
+    for (const each of passwords) await admin.alterScramUsers([each], call)
+  }
+}
+
 export const securityRoutes = new Hono<ConsoleEnv>()
   .get('/users', async c => {
     const { admin, call } = c.var.context
@@ -39,21 +56,23 @@ export const securityRoutes = new Hono<ConsoleEnv>()
     return c.json(page satisfies UsersPage)
   })
   .put('/users', async c => {
-    const { admin, call } = c.var.context
     const { name: user, password } = await bodyOf(c, setUser)
-    // One request per mechanism: Apache Kafka rejects a request that changes a user twice.
-    for (const mechanism of mechanisms) {
-      await admin.alterScramUsers([{ user, mechanism, password, iterations }], call)
-    }
+    await alterUser(
+      c.var.context,
+      mechanisms.map(mechanism => ({ user, mechanism, password, iterations })),
+    )
     return c.json({})
   })
   .delete('/users', async c => {
     const { admin, call } = c.var.context
     const { name: user } = queryOf(c, z.object({ name }))
     const [found] = await admin.describeScramUsers([user], call)
-    for (const { mechanism } of found?.credentials ?? []) {
-      await admin.alterScramUsers([{ user, mechanism, password: null }], call)
-    }
+    const deletions = found?.credentials.map(({ mechanism }) => ({
+      user,
+      mechanism,
+      password: null,
+    }))
+    await alterUser(c.var.context, deletions ?? [])
     return c.json({})
   })
   .get('/acls', async c => {

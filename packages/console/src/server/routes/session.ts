@@ -4,7 +4,7 @@
 import { ApiError } from '@klamm/http/errors'
 import { Hono } from 'hono'
 import { z } from 'zod'
-import type { Session, SessionRequest } from '../../api/session.ts'
+import type { NewSession, Session, SessionRequest } from '../../api/session.ts'
 import { bodyOf } from '../input.ts'
 import { maxLoginBytes } from '../limits.ts'
 import type { Settings } from '../options.ts'
@@ -34,14 +34,18 @@ export function sessionRoutes(settings: Settings, sessions: Sessions) {
     .post('/session', async c => {
       const body = await bodyOf(c, request, maxLoginBytes)
       if ('token' in body) {
-        if (sessions.acceptToken(c, body.token)) {
-          return c.json(await sessionOf(true, sessions.userOf(c)))
-        }
+        const key = sessions.acceptToken(c, body.token)
+        if (key !== undefined)
+          return c.json({
+            ...(await sessionOf(true, sessions.userOf(c))),
+            key,
+          } satisfies NewSession)
         const message = 'the token is wrong: use the one that the console printed at its last start'
         throw new ApiError('TOKEN_REQUIRED', message)
       }
       sessions.requireToken(c)
-      return c.json(await sessionOf(true, await sessions.logIn(c, body.username, body.password)))
+      const { user, key } = await sessions.logIn(c, body.username, body.password)
+      return c.json({ ...(await sessionOf(true, user)), key } satisfies NewSession)
     })
     .delete('/session', async c => {
       await sessions.logOut(c)

@@ -1,4 +1,5 @@
-// Starts a console on a free port, with an HTTP client that stores cookies as a browser does.
+// Starts a console on a free port, with an HTTP client that keeps the cookies and the key as the
+// page does.
 
 import { type ConsoleServerOptions, startConsole } from '../listen.ts'
 
@@ -12,6 +13,7 @@ export interface Reply<T> {
 export class TestBrowser {
   readonly base: string
   readonly cookies = new Map<string, string>()
+  key = ''
 
   /** `url` is the console's; its query is ignored. */
   constructor(url: string) {
@@ -21,7 +23,7 @@ export class TestBrowser {
   /** `path` is relative to the console's URL. Does not follow redirects. */
   async fetch(path: string, init: RequestInit = {}): Promise<Response> {
     const cookie = [...this.cookies].map(([name, value]) => `${name}=${value}`).join('; ')
-    const headers = { cookie, ...init.headers }
+    const headers = { cookie, 'klamm-console-key': this.key, ...init.headers }
     const response = await fetch(new URL(path, this.base), { ...init, headers, redirect: 'manual' })
     for (const line of response.headers.getSetCookie()) {
       const [, name = '', value = ''] = /^([^=]*)=([^;]*)/.exec(line) ?? []
@@ -40,7 +42,15 @@ export class TestBrowser {
     const response = await this.fetch(`api/v1${path}`, init)
     const { status, headers } = response
     const isJson = headers.get('content-type')?.startsWith('application/json')
-    return { status, headers, body: (await (isJson ? response.json() : response.text())) as T }
+    const body = await (isJson ? response.json() : response.text())
+    if (path === '/session') this.key = (body as { key?: string }).key ?? this.key
+    return { status, headers, body: body as T }
+  }
+
+  /** Presents the token of `url`, if it has one. */
+  async open(url: string): Promise<void> {
+    const token = new URL(url).searchParams.get('token')
+    if (token !== null) await this.post('/session', { token })
   }
 
   /** The body of a successful GET. Throws on any other status. */
@@ -67,6 +77,6 @@ export type TestConsole = TestBrowser & AsyncDisposable & { readonly url: string
 export async function testConsole(options: ConsoleServerOptions): Promise<TestConsole> {
   const server = await startConsole({ port: 0, ...options })
   const browser = new TestBrowser(server.url)
-  await (await browser.fetch(server.url)).arrayBuffer()
+  await browser.open(server.url)
   return Object.assign(browser, { url: server.url, [Symbol.asyncDispose]: server.close })
 }

@@ -9,7 +9,7 @@ import { Badge } from '../../components/layout.tsx'
 import { ErrorNotice, Notice } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { CodeBlock, Plain, RowProblem } from '../../components/text.tsx'
-import { apiUrl, asError, request } from '../../lib/api.ts'
+import { apiUrl, asError, request, withKey } from '../../lib/api.ts'
 import { bytes, count, dash, sentence, timestamp } from '../../lib/format.ts'
 import { hexDump, indentJson } from '../../lib/payload-text.ts'
 import { href } from '../../lib/route.ts'
@@ -139,7 +139,7 @@ function MessageDetail({ topic, listed }: { topic: string; listed: Message }) {
       <PayloadView
         label={label}
         payload={message[name]}
-        downloadUrl={apiUrl(`${path}/${name}`)}
+        downloadUrl={withKey(apiUrl(`${path}/${name}`))}
         onLoadFull={message === listed ? loadFull : undefined}
       />
     )

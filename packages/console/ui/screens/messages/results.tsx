@@ -6,7 +6,7 @@ import { Button } from '../../components/button.tsx'
 import { Icon } from '../../components/icon.tsx'
 import { Empty, ErrorNotice, Loading, Notice } from '../../components/states.tsx'
 import { Plain } from '../../components/text.tsx'
-import { apiUrl, asError, request, revision } from '../../lib/api.ts'
+import { apiUrl, asError, request, revision, withKey } from '../../lib/api.ts'
 import { bytes, count, plural } from '../../lib/format.ts'
 import type { Query } from '../../lib/route.ts'
 import { HeldBackNotice, MessageTable } from './message-table.tsx'
@@ -111,7 +111,7 @@ function ExportLink({ topic, query }: Omit<ResultsProps, 'isFiltered'>) {
   return (
     <a
       class="button compact"
-      href={apiUrl(`topics/${topic}/export`, query)}
+      href={withKey(apiUrl(`topics/${topic}/export`, query))}
       title="Download all results of this search as JSON Lines, up to 100,000"
       download
     >

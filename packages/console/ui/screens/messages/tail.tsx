@@ -6,7 +6,7 @@ import type { Message, TailEvents } from '../../../src/api/messages.ts'
 import { Button } from '../../components/button.tsx'
 import { Badge } from '../../components/layout.tsx'
 import { Empty, ErrorNotice, Notice } from '../../components/states.tsx'
-import { ApiError, noteErrorCode } from '../../lib/api.ts'
+import { ApiError, noteErrorCode, withKey } from '../../lib/api.ts'
 import { count, plural } from '../../lib/format.ts'
 import { setQuery, useRoute } from '../../lib/router.ts'
 import { HeldBackNotice, keyOf, MessageTable } from './message-table.tsx'
@@ -37,7 +37,7 @@ function useTail(url: string): { state: TailState; restart: () => void } {
   })
   const [attempt, setAttempt] = useState(0)
   useEffect(() => {
-    const source = new EventSource(url)
+    const source = new EventSource(withKey(url))
     // Each new stream counts skipped messages from zero, so add the count of earlier streams.
     const skippedBefore = state.skipped
     const on = <Name extends keyof TailEvents>(

@@ -16,7 +16,7 @@ import { Facts } from '../../components/layout.tsx'
 import { ErrorNotice, Notice } from '../../components/states.tsx'
 import { Plain } from '../../components/text.tsx'
 import { showToast } from '../../components/toast.tsx'
-import { ApiError, asError, queueUrl, request, revision } from '../../lib/api.ts'
+import { ApiError, asError, queueUrl, request, revision, withKey } from '../../lib/api.ts'
 import { count, plural } from '../../lib/format.ts'
 import type { Resource } from '../../lib/use-api.ts'
 import { Dependents, MatchedErrors } from './bulk-preview.tsx'
@@ -122,7 +122,7 @@ export function ExportDialog({ shown }: { shown: Shown }) {
   const { total = 0, snapshot, cursor } = counted.data ?? {}
   const download = (): undefined => {
     const link = document.createElement('a')
-    link.href = queueUrl(queue, '/export', { ...filterQuery(filter), state, snapshot })
+    link.href = withKey(queueUrl(queue, '/export', { ...filterQuery(filter), state, snapshot }))
     link.download = ''
     link.click()
   }

@@ -134,7 +134,7 @@ function UserDialog({ name }: { name?: string }) {
           <strong>
             <Plain text={name} />
           </strong>{' '}
-          need the new password when they next connect.
+          are disconnected, and need the new password.
         </p>
       )}
       <Input label="Password" name="password" {...password} />
@@ -154,7 +154,7 @@ function DeleteUserDialog({ name }: { name: string }) {
         <strong>
           <Plain text={name} />
         </strong>{' '}
-        can no longer log in. The user's ACLs remain until you delete them.
+        is disconnected, and can no longer log in. The user's ACLs remain until you delete them.
       </p>
     </Dialog>
   )
