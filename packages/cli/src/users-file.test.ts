@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { differences, parseUsersFile } from './users-file.ts'
+import { parseUsersFile } from './users-file.ts'
 
 const parse = (text: string) => parseUsersFile(text, 'users.txt')
 const alice = { name: 'alice', password: 'a secret' }
@@ -74,12 +74,4 @@ test.each([
 
 test.each(['', '# alice:secret\n'])('%j does not start a cluster without authentication', text => {
   expect(() => parse(text)).toThrow('users.txt has no users')
-})
-
-test('reports stored users that look like comments, and users missing from the cluster', () => {
-  expect(differences([alice], ['alice', 'bob'])).toEqual([])
-  expect(differences([alice], ['# name'])).toEqual([
-    expect.stringContaining("a user '# name', probably created from a comment"),
-    expect.stringContaining("to add alice, run 'klamm user create'"),
-  ])
 })

@@ -102,31 +102,3 @@ function passwordWarning(written: string): string | undefined {
   }
   return password === written ? undefined : 'spaces around the password are ignored'
 }
-
-/**
- * Compares the users file with the users that are stored in the cluster. Returns warnings for two
- * cases:
- * - The file lists a user that the cluster lacks. This can happen because Klamm imports the file
- *   only into a cluster that has no users yet.
- * - A stored user name looks like a comment. An earlier release of Klamm mistook comment lines in
- *   the file for users.
- */
-export function differences(users: readonly User[], stored: readonly string[]): string[] {
-  const names = new Set(stored)
-  const missing = users.map(({ name }) => name).filter(name => !names.has(name))
-  const warnings = stored
-    .filter(name => comment.test(name.trim()))
-    .map(
-      name =>
-        `the cluster has a user '${name}', probably created from a comment line in the users ` +
-        "file; remove it with 'klamm user delete'",
-    )
-  if (missing.length > 0) {
-    const listed = missing.slice(0, 5).join(', ') + (missing.length > 5 ? ', …' : '')
-    warnings.push(
-      'the users file applies only to a cluster without users; ' +
-        `to add ${listed}, run 'klamm user create'`,
-    )
-  }
-  return warnings
-}

@@ -120,6 +120,7 @@ export class Members {
           ? withPortOffset(listeners, portOffset ?? brokerId - 1)
           : listeners.map(plan => ({ ...plan, host })),
       firstUsers: this.#firstUsers,
+      declaredUsers: this.#spec.users,
       dataDirectory: path === undefined ? undefined : brokerDirectory(path, brokerId),
       durability,
       config: [...config],

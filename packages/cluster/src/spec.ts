@@ -46,7 +46,7 @@ const specSchema = z.strictObject({
    */
   subnets: z.array(z.cidrv4()).min(1).max(26).optional(),
   /**
-   * The initial users of a new cluster; add more later with `klamm user` or the admin client. If
+   * The users. A start applies what has changed in this list; `klamm user` can add others. If
    * any users are given, clients must authenticate, unless `listeners` in `config` specifies
    * otherwise. Listeners and their security protocols are set in `config`, with Kafka's config
    * names.

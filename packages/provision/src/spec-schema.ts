@@ -144,7 +144,9 @@ export const schema = z.strictObject({
     .default({ listeners: [{ protocol: 'PLAINTEXT', port: 9092 }], sasl: ['SCRAM-SHA-512'] }),
   backup: backupInFile.optional().describe('Continuous backup: a URL, or these settings.'),
   /** Serves a schema registry on every broker, by default on port 8081. */
-  schemaRegistry: z.union([z.boolean(), z.strictObject({ port })]).optional(),
+  schemaRegistry: z
+    .union([z.boolean(), z.strictObject({ port, behindProxy: z.boolean().optional() })])
+    .optional(),
   monitoring: z
     .strictObject({
       /** The port on 127.0.0.1 for the metrics and health endpoints. */

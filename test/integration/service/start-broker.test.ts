@@ -1,7 +1,7 @@
 // startBroker: the brokers of a service's instances form one cluster.
 
 import { once } from 'node:events'
-import { rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import type { Worker } from 'node:worker_threads'
 import { temporaryDirectory } from '@klamm/base/fixture'
@@ -205,10 +205,12 @@ test('the client runs transactions, and a KIP-848 group drops a dead member', as
   expect(group?.configs.get('consumer.session.timeout.ms')?.value).toBe('4000')
 })
 
-test('a broker warns if it has users but its peer port needs no credentials', async () => {
-  const { start, messages } = await service(1)
-  await start(0, { peers: {}, users: [{ name: 'a', password: 'b' }] })
-  expect(messages().join()).toContain('the peer port has no authentication')
+test.each([
+  { users: [{ name: 'a', password: 'b' }] },
+  { config: { listeners: 'SASL_PLAINTEXT://127.0.0.1:0' } },
+])('a broker with %j refuses a peer port that needs no credentials', async logins => {
+  const { start } = await service(1)
+  await expect(start(0, { peers: {}, ...logins })).rejects.toThrow(/peer port. Set peers.secret/)
 })
 
 test('a broker without a client listener warns only of configs that have no effect', async () => {
@@ -280,4 +282,13 @@ test('with mutual TLS the client uses the certificate of its broker', async () =
   })
   await send(broker, 'a')
   expect(await read(broker, 1, 'consumer')).toEqual(['a'])
+})
+
+test('a broker with peers closes an existing data directory to other users', async () => {
+  const { start, dataOf } = await service(1)
+  mkdirSync(dataOf(0))
+  chmodSync(dataOf(0), 0o755)
+  await (await start(0)).ready()
+  const folders = [dataOf(0), join(dataOf(0), 'meta')]
+  expect(folders.map(path => statSync(path).mode & 0o007)).toEqual([0, 0])
 })

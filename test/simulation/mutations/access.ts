@@ -2,17 +2,23 @@
 
 import { AclsImage } from '../../../packages/broker/src/metadata/index.ts'
 import { Dispatch } from '../../../packages/broker/src/request/dispatch.ts'
+import { SaslSession } from '../../../packages/broker/src/security/authentication/sasl-session.ts'
 import {
   Access,
   type AccessRules,
 } from '../../../packages/broker/src/security/authorization/access.ts'
 import { AccessControl } from '../../../packages/broker/src/security/authorization/access-control.ts'
+import { runEndingLogins } from '../../authorization/ending-logins.ts'
 import { intrude } from '../../authorization/intruders.ts'
 import { getter, type Mutation, method } from './mutation.ts'
 
 async function hunt(seed: number): Promise<Error | undefined> {
   const { violations } = await intrude(seed, 2_000)
   return violations[0]
+}
+
+async function huntLogins(seed: number): Promise<Error | undefined> {
+  return (await runEndingLogins(seed)).violations[0]
 }
 
 export const accessMutations: readonly Mutation[] = [
@@ -60,5 +66,17 @@ export const accessMutations: readonly Mutation[] = [
           return original.call(this, frame, { ...context, remoteAddress: '10.9.0.1:1' })
         }
       }),
+  },
+  {
+    name: 'login-outlives-password',
+    what: 'open connections keep their access when the user is deleted or the password changes',
+    hunt: huntLogins,
+    apply: () => method(SaslSession.prototype, 'checkRevoked', () => () => false),
+  },
+  {
+    name: 'login-fetch-outlives-token',
+    what: 'a fetch that waits returns records long after the token has expired',
+    hunt: huntLogins,
+    apply: () => getter(SaslSession.prototype, 'isExpired', () => () => false),
   },
 ]

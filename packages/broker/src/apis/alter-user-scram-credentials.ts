@@ -9,9 +9,14 @@ import {
   errorCodes,
   verifierOf,
 } from '@klamm/protocol'
-import { type CredentialAlteration, scramMechanisms } from '../metadata/index.ts'
+import {
+  type CredentialAlteration,
+  type DeclarationChange,
+  scramMechanisms,
+} from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import { credentialIn } from '../security/authentication/credentials.ts'
+import { brokerPrincipal } from '../security/principal.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'controller' | 'decoyKey'>
@@ -24,9 +29,14 @@ export const alterUserScramCredentials = handler({
   isIdempotent: false,
   async handle(
     { controller, decoyKey }: Needs,
-    _context,
-    { deletions, upsertions }: AlterUserScramCredentialsRequest,
+    { principal },
+    { deletions, upsertions, klammDeclared }: AlterUserScramCredentialsRequest,
   ): Promise<AlterUserScramCredentialsResponse> {
+    if (principal.type === brokerPrincipal.type && klammDeclared.length > 0) {
+      await controller.run(active => active.declareUsers(klammDeclared.map(declared), decoyKey))
+      return { throttleTimeMs: 0, results: [] }
+    }
+    const requester = principal.type === 'User' ? principal.name : undefined
     const alterations = [
       ...deletions.map(({ name, mechanism }): CredentialAlteration => {
         return { user: name, mechanism: mechanismOfCode(mechanism) ?? '', credential: undefined }
@@ -34,7 +44,7 @@ export const alterUserScramCredentials = handler({
       ...upsertions.map(upserted),
     ]
     const results = await controller.run(active =>
-      active.alterScramCredentials(alterations, decoyKey),
+      active.alterScramCredentials(alterations, decoyKey, requester),
     )
     return {
       throttleTimeMs: 0,
@@ -69,4 +79,15 @@ function upserted({
   // treated as an upsert and not as a deletion.
   const verifier = verifierOf(known ?? 'SCRAM-SHA-512', saltedPassword, { salt, iterations })
   return { user: name, mechanism: known ?? '', credential: credentialIn(verifier) }
+}
+
+function declared(
+  change: AlterUserScramCredentialsRequest['klammDeclared'][number],
+): DeclarationChange {
+  const user = change.name
+  const credentials = change.credentials.flatMap(({ mechanism: code, ...credential }) => {
+    const mechanism = mechanismOfCode(code)
+    return mechanism === undefined ? [] : [{ user, mechanism, credential }]
+  })
+  return { user, before: change.before ?? undefined, after: change.after ?? undefined, credentials }
 }

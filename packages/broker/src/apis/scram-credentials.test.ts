@@ -3,6 +3,7 @@
 import { errorCodes } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import type { TestCluster } from '../metadata/testing/test-cluster.ts'
+import { anonymous, owner, type Principal } from '../security/principal.ts'
 import { alterUserScramCredentials } from './alter-user-scram-credentials.ts'
 import { describeUserScramCredentials } from './describe-user-scram-credentials.ts'
 import { ask } from './testing/ask.ts'
@@ -28,10 +29,16 @@ async function alter(
   cluster: TestCluster,
   upsertions: readonly ReturnType<typeof upsertion>[],
   deletions: readonly ReturnType<typeof deletion>[] = [],
+  principal: Principal = anonymous,
 ) {
   const request = { upsertions, deletions }
   const services = { ...servicesOf(cluster), decoyKey: 'key' }
-  const answer = await ask(alterUserScramCredentials, services, { apiVersion: 0 }, request)
+  const answer = await ask(
+    alterUserScramCredentials,
+    services,
+    { apiVersion: 0, principal },
+    request,
+  )
   return answer.results.map(({ user, errorCode }) => [user, errorCode])
 }
 
@@ -131,4 +138,31 @@ test('allow.everyone.if.no.acl.found does not help once an ACL is stored', async
   } as const
   expect(cluster.commit(cluster.controller.createAcls([acl]))).toMatchObject([{ error: 'NONE' }])
   expect(await alter(cluster, [upsertion('a')])).toEqual([['a', errorCodes.POLICY_VIOLATION]])
+})
+
+test('a user cannot delete the last super user with a password, and the owner can', async () => {
+  const cluster = upgraded({ root: 'User:root;User:second;User:no password' })
+  const { POLICY_VIOLATION } = errorCodes
+  const remove = async (principal: Principal, ...deletions: ReturnType<typeof deletion>[]) =>
+    (await alter(cluster, [], deletions, principal)).map(([, errorCode]) => errorCode)
+  const [root, bob] = [
+    { type: 'User', name: 'root' },
+    { type: 'User', name: 'bob' },
+  ]
+  const users = ['root', 'second', 'bob', 'eve'].map(name => upsertion(name))
+  await alter(cluster, [...users, upsertion('root', { mechanism: 1 })])
+  expect(await remove(root, deletion('root', 1))).toEqual([NONE])
+  expect(await remove(root, deletion('second'), deletion('root'))).toEqual([NONE, POLICY_VIOLATION])
+  expect(await remove(bob, deletion('root'))).toEqual([POLICY_VIOLATION])
+  expect(await remove(owner, deletion('root'))).toEqual([NONE])
+  expect(await remove(bob, deletion('eve'), deletion('bob'))).toEqual([NONE, POLICY_VIOLATION])
+})
+
+test('a client cannot change the declared users', async () => {
+  const cluster = upgraded()
+  await alter(cluster, [upsertion('root')])
+  const klammDeclared = [{ name: 'root', before: null, after: null, credentials: [] }]
+  const services = { ...servicesOf(cluster), decoyKey: 'key' }
+  await ask(alterUserScramCredentials, services, { apiVersion: 0 }, { klammDeclared })
+  expect(cluster.image.users.isEmpty).toBe(false)
 })

@@ -20,6 +20,13 @@ export { maxClientIdLength } from './controller/client-quotas.ts'
 export { maxClockSkewMs } from './controller/clock-readings.ts'
 export { Controller } from './controller/controller.ts'
 export {
+  type DeclarationChange,
+  markOf,
+  type PasswordMark,
+  readMark,
+  storedDeclaration,
+} from './controller/declared-users.ts'
+export {
   type ControllerOptions,
   defaultControllerOptions,
   type Predecessor,

@@ -275,6 +275,20 @@ export class Connection {
     return undefined
   }
 
+  /**
+   * Returns the reason to close the connection if its login has ended (SEC-7). An expired session
+   * stays open while it waits for no response, because Kafka's clients renew it only at their next
+   * request.
+   */
+  endedLoginReason(): string | undefined {
+    const { sasl } = this
+    if (sasl === undefined) return undefined
+    if (sasl.checkRevoked()) return 'the password or key of its login was changed or deleted'
+    const loginRequests = sasl.isExchanging && this.#newestRequest !== undefined ? 1 : 0
+    const isWaiting = this.#requestsInFlight > loginRequests
+    return isWaiting && sasl.isExpired ? 'its login has expired' : undefined
+  }
+
   /** Stops processing requests for `durationMs`, including those already buffered. */
   mute(durationMs: number): void {
     const nowMs = this.#options.clock.monotonicMs()

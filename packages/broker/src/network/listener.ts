@@ -1,5 +1,5 @@
 // Accepts connections on one address and owns them until it is disposed. Rejects connections beyond
-// the limits and closes idle ones.
+// the limits, and closes those that are idle or whose login has ended.
 
 import {
   type Address,
@@ -67,11 +67,19 @@ const rejectionLogIntervalMs = 10_000
 /** Interval between idle checks, in ms. Closing an idle connection may be delayed by this long. */
 export const idleCheckMs = 5_000
 
+/**
+ * How long a connection stays open after its password has changed, in ms. It starts no request in
+ * that time, but a client that has changed its own password gets the response.
+ */
+const revokedGraceMs = 1_000
+
 export class BrokerListener implements AsyncDisposable {
   readonly #options: BrokerListenerOptions
   readonly #connections = new Set<Connection>()
   #listener: Listener | undefined
   #idleTimer: Timer | undefined
+  /** Whether `usersChanged` has set that timer. */
+  #isCheckForLogins = false
   /** Connections over the rate limit that are waiting to be closed. */
   readonly #refused = new Map<ByteStream, Timer>()
   readonly #refusals: LogThrottle
@@ -100,6 +108,19 @@ export class BrokerListener implements AsyncDisposable {
 
   get connectionCount(): number {
     return this.#connections.size
+  }
+
+  /** Ends the logins whose password has changed. Takes time linear in the connections. */
+  usersChanged(): void {
+    let isAnyRevoked = false
+    for (const { sasl } of this.#connections) if (sasl?.checkRevoked()) isAnyRevoked = true
+    if (!isAnyRevoked || this.#isClosed) return
+    // Changes that follow each other must not put the check off for ever.
+    if (this.#isCheckForLogins) return
+    this.#isCheckForLogins = true
+    this.#idleTimer?.cancel()
+    this.#idleTimer = undefined
+    this.#watchIdle(revokedGraceMs)
   }
 
   #accept(stream: ByteStream): void {
@@ -186,14 +207,15 @@ export class BrokerListener implements AsyncDisposable {
     this.#options.connectionCounts.closed(host)
   }
 
-  #watchIdle(): void {
+  #watchIdle(afterMs = idleCheckMs): void {
     const { limits, clock } = this.#options
     if (limits === undefined || this.#idleTimer !== undefined) return
-    this.#idleTimer = clock.setTimer(idleCheckMs, () => {
+    this.#idleTimer = clock.setTimer(afterMs, () => {
       this.#idleTimer = undefined
+      this.#isCheckForLogins = false
       const { idle } = limits()
       for (const connection of this.#connections) {
-        const reason = connection.idleReason(idle)
+        const reason = connection.endedLoginReason() ?? connection.idleReason(idle)
         if (reason !== undefined) connection.close(reason)
       }
       if (this.#connections.size > 0 && !this.#isClosed) this.#watchIdle()

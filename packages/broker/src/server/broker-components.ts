@@ -49,6 +49,7 @@ import { type BrokerOptions, brokerTimes } from './broker-options.ts'
 import { DemotionWatch } from './demotion-watch.ts'
 import { forgottenBrokers } from './forgotten-brokers.ts'
 import { HandOverDuty } from './hand-over-duty.ts'
+import type { UserDeclaration } from './user-declaration.ts'
 import { createBackups, createTiers } from './wiring/backups.ts'
 import type { BrokerContext, WiringContext } from './wiring/context.ts'
 import {
@@ -73,6 +74,7 @@ import {
   createLiveRecovery,
   createPeerMonitor,
   createQuorum,
+  createUserDeclaration,
 } from './wiring/quorum.ts'
 import {
   createDiskMonitor,
@@ -142,6 +144,7 @@ export class BrokerComponents implements AsyncDisposable {
   readonly #all = new AsyncDisposableStack()
   readonly #replication: Replication
   readonly #pendingMetadata: PendingMetadata
+  readonly #userDeclaration: UserDeclaration
 
   constructor(env: Env, options: BrokerOptions, stores: BrokerStores, broker: BrokerContext) {
     this.#options = options
@@ -188,6 +191,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.handOverDuty = new HandOverDuty(options.brokerId, this.partitions)
     this.peerMonitor = createPeerMonitor(context, this, peers)
     this.demotionWatch = new DemotionWatch(options.brokerId, this.partitions, env.log)
+    this.#userDeclaration = all.use(createUserDeclaration(context, controllerChannel))
     const publishers = [
       ...this.#firstPublishers(broker),
       forgottenBrokers([this.#replication.fetchers, peers]),
@@ -196,7 +200,6 @@ export class BrokerComponents implements AsyncDisposable {
       createGroupPublisher(context, this.groups),
       shareCoordinator,
       ...registry,
-      { name: 'shares', publish: (each: MetadataChanges) => this.sharePartitions.publish(each) },
       ...this.#lastPublishers,
       journalSwitch(context, stores),
       all.use(createLevelRaise(context, controllerChannel)),
@@ -222,8 +225,16 @@ export class BrokerComponents implements AsyncDisposable {
   /** These see a change after the partitions and coordinators, and let waiting requests go on. */
   get #lastPublishers(): readonly MetadataPublisher[] {
     const { listeners, uncleanElections, readiness, handOverDuty, startGate } = this
-    const observers = [listeners.quotas, uncleanElections, readiness, handOverDuty]
-    return [...observers, this.peerMonitor, this.demotionWatch, startGate, this.#pendingMetadata]
+    const observers = [listeners, listeners.quotas, uncleanElections, readiness, handOverDuty]
+    const gated = [startGate, this.#userDeclaration, this.#pendingMetadata]
+    const publish = (changes: MetadataChanges): void => this.sharePartitions.publish(changes)
+    return [
+      { name: 'shares', publish },
+      ...observers,
+      this.peerMonitor,
+      this.demotionWatch,
+      ...gated,
+    ]
   }
 
   /** Tells the components when a replica comes or goes, and when its leadership changes. */
@@ -301,8 +312,9 @@ export class BrokerComponents implements AsyncDisposable {
   }
 
   /** Resolves when the broker serves clients; rejects if it stops first. */
-  whenOpen(): Promise<void> {
-    return this.startGate.whenOpen(this.#stopping.signal)
+  async whenOpen(): Promise<void> {
+    await this.startGate.whenOpen(this.#stopping.signal)
+    await this.#userDeclaration.tried
   }
 
   /** Returns the broker's disk metrics. Takes time linear in the number of segments. */

@@ -4,6 +4,8 @@ import type { Address, ByteStream, Env, Network } from '@klamm/base/env'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { OptionalTuning } from '../config/tuning.ts'
 import { maxPeerFrameBytes } from '../limits.ts'
+import type { MetadataChanges } from '../metadata/index.ts'
+import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { BrokerMemory } from '../metrics/memory-refusals.ts'
 import type { BrokerReport } from '../metrics/report.ts'
 import { bucketBoundsMs, RequestMeter } from '../metrics/request-meter.ts'
@@ -48,7 +50,8 @@ export interface BrokerListenersOptions {
 /** The options that differ between a broker's listeners. */
 type ListenerSpec = Pick<BrokerListenerOptions, 'name' | 'network' | 'address' | 'identify'>
 
-export class BrokerListeners implements AsyncDisposable {
+export class BrokerListeners implements MetadataPublisher, AsyncDisposable {
+  readonly name = 'listeners'
   /** The memory budget that the responses to all clients share. */
   readonly responseMemory: ResponseMemory
   readonly quotas: QuotaPublisher
@@ -141,6 +144,10 @@ export class BrokerListeners implements AsyncDisposable {
       })
       this.#clients.push(opened)
     }
+  }
+
+  publish({ before, after }: MetadataChanges): void {
+    if (before.users !== after.users) for (const each of this.#clients) each.usersChanged()
   }
 
   #specs(): readonly ListenerSpec[] {

@@ -21,6 +21,7 @@ import type { Interceptor } from '../request/interception.ts'
 import type { ServingLease } from '../request/lease-gate.ts'
 import type { RegistryContext, RegistryService } from '../schema-registry/registry-service.ts'
 import type { TokenChecks } from '../security/authentication/exchanges.ts'
+import type { DeclaredUser } from '../security/authentication/new-users.ts'
 import type { UserNames } from '../security/principal.ts'
 import type { StoresOptions } from '../storage/broker-stores.ts'
 import type { DirectoryFacts } from '../storage/meta-store.ts'
@@ -66,6 +67,8 @@ export interface BrokerOptions extends StoresOptions, OptionalTuning {
   readonly resumption?: Resumption | undefined
   /** The initial users of a new cluster. */
   readonly firstUsers?: readonly UserCredential[]
+  /** The passwords of `firstUsers`. With them, a start applies what has changed since the last. */
+  readonly declaredUsers?: readonly DeclaredUser[]
   /**
    * The host and port at which brokers on other hosts reach this broker. Omitted if the
    * inter-broker network needs only a broker id to connect.

@@ -12,8 +12,7 @@ import { nonNegativeInteger, parseNameValue } from '../arguments.ts'
 import { warn } from '../config-file.ts'
 import { write } from '../output.ts'
 import { stopSignal } from '../stop-signal.ts'
-import { differences, parseUsersFile, type User } from '../users-file.ts'
-import { setPassword } from './user.ts'
+import { parseUsersFile, type User } from '../users-file.ts'
 
 interface UpOptions extends Readonly<Tuning> {
   readonly data: string
@@ -25,6 +24,7 @@ interface UpOptions extends Readonly<Tuning> {
   readonly logLevel: NonNullable<ClusterSpec['logLevel']>
   readonly metricsPort?: number
   readonly schemaRegistryPort?: number
+  readonly schemaRegistryBehindProxy?: true
   readonly console: boolean
   readonly consolePort?: number
   readonly control?: true | number
@@ -75,6 +75,10 @@ export function upCommand(): Command {
       'serve a schema registry on this port, usually 8081; the other brokers use the following ports',
       nonNegativeInteger,
     )
+    .option(
+      '--schema-registry-behind-proxy',
+      'allow registry logins without TLS, because a proxy adds it',
+    )
     .option('--no-console', 'do not serve the web console')
     .addOption(controlOption())
     .option(
@@ -94,7 +98,7 @@ export function upCommand(): Command {
     .addOption(
       new Option(
         '--users <file>',
-        'require authentication; the file lists the initial users, one name:password per line. ' +
+        'require authentication; the file lists the users, one name:password per line. ' +
           'The first user is the super user unless super.users is set',
       ).env('KLAMM_USERS_FILE'),
     )
@@ -153,6 +157,7 @@ async function up(options: UpOptions): Promise<void> {
     ...tuningOf(options),
     schemaRegistry: options.schemaRegistryPort !== undefined && {
       port: options.schemaRegistryPort,
+      behindProxy: options.schemaRegistryBehindProxy,
     },
     supervise: true,
     config,
@@ -166,7 +171,6 @@ async function up(options: UpOptions): Promise<void> {
     await using control = await controlOf(cluster, options)
     const ready = await Promise.race([cluster.ready().then(() => true), isStopping])
     if (ready === true) {
-      await addInitialUsers(cluster, users)
       announce(cluster, web, control?.access, options)
       const loss = await Promise.race([isStopping, cluster.lost])
       if (loss instanceof Error) throw loss
@@ -227,15 +231,6 @@ function superUserConfig(
     )
   }
   return { 'super.users': `User:${first.name}` }
-}
-
-/** Creates the users if the cluster has no users yet; otherwise leaves its users unchanged. */
-async function addInitialUsers(cluster: Cluster, users: readonly User[]): Promise<void> {
-  if (users.length === 0) return
-  await using admin = cluster.client({ logger: 'silent' }).admin()
-  const stored = (await admin.describeScramUsers()).map(({ user }) => user)
-  if (stored.length > 0) for (const warning of differences(users, stored)) warn(warning)
-  else for (const { name, password } of users) await setPassword(admin, name, password)
 }
 
 function readUsers(path: string): User[] {

@@ -97,7 +97,7 @@ async function exists(admin: Admin, user: string): Promise<boolean> {
 }
 
 /** Sets the password for every SCRAM mechanism. */
-export async function setPassword(admin: Admin, user: string, password: string): Promise<void> {
+async function setPassword(admin: Admin, user: string, password: string): Promise<void> {
   if (password === '') throw new ConfigError('the password must not be empty')
   await admin.alterScramUsers(
     mechanisms.map(mechanism => ({ user, mechanism, password, iterations })),

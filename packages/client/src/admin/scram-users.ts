@@ -107,6 +107,7 @@ export async function alterScramUsers<O extends ManyOptions>(
         .filter(({ password }) => password === null)
         .map(({ user, mechanism }) => ({ name: user, mechanism: mechanisms[mechanism].code })),
       upsertions: wanted.flatMap(each => salted.get(each) ?? []),
+      klammDeclared: [],
     }
     const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
     const response = await core.brokers.request('any', AlterUserScramCredentials, body, sent)

@@ -101,7 +101,7 @@ export class App {
 
   readonly #authenticate: MiddlewareHandler<AppEnv> = async (c, next) => {
     const user = this.#sessions.require(c).open()
-    // Fails once the cluster has ended the login. Routes may respond from a cache, or ask no broker.
+    // Fails once the cluster has ended the login. A route may use a cache, or ask no broker.
     if (this.#settings.login !== undefined) await permissionsOf(user.context)
     if (this.#settings.isOwnerByDefault) await this.#checkOwnerAccess(user.context)
     const { signal } = c.req.raw

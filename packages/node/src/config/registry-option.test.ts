@@ -21,14 +21,32 @@ test('the registry is off unless an option or a variable asks for it', () => {
 test('other hosts reach the registry only with a login, or if that is allowed', () => {
   const schemaRegistry = { host: '0.0.0.0' }
   expect(() => settingsOf({ schemaRegistry })).toThrow(/any host could read and change/)
-  expect(settingsOf({ schemaRegistry, users }).schemaRegistry?.needsLogin).toBe(true)
+  const proxied = { ...schemaRegistry, behindProxy: true }
+  expect(settingsOf({ schemaRegistry: proxied, users }).schemaRegistry?.needsLogin).toBe(true)
+  expect(() => settingsOf({ schemaRegistry: proxied })).toThrow(/any host could read and change/)
   const open = settingsOf({ schemaRegistry, allowUnauthenticated: true })
   expect(open.schemaRegistry?.needsLogin).toBe(false)
 })
 
+test('passwords do not travel to the registry in clear text', () => {
+  const clients = { listen: '0.0.0.0:9092', advertise: 'kafka-1:9092' }
+  for (const options of [
+    { schemaRegistry: { host: '0.0.0.0' } },
+    { schemaRegistry: { host: '10.0.0.1' }, allowUnauthenticated: true },
+    { schemaRegistry: true, clients },
+  ])
+    expect(() => settingsOf({ ...options, users })).toThrow(/in clear text.*behindProxy/)
+  const local = settingsOf({ schemaRegistry: { host: '127.0.0.1' }, clients, users })
+  expect(local.schemaRegistry?.needsLogin).toBe(true)
+})
+
 test('the registry has the addresses of the client listener', () => {
   const clients = { listen: '0.0.0.0:9092', advertise: 'kafka-1:9092' }
-  const { schemaRegistry: plan, listeners } = settingsOf({ schemaRegistry: true, clients, users })
+  const { schemaRegistry: plan, listeners } = settingsOf({
+    schemaRegistry: { behindProxy: true },
+    clients,
+    users,
+  })
   expect(plan && registryAddress(plan, listeners)).toEqual({
     host: '0.0.0.0',
     isTls: false,

@@ -12,6 +12,8 @@ export interface SchemaRegistryOptions {
   port?: number | undefined
   /** The address to bind. Default: that of the client listener, or 127.0.0.1. */
   host?: string | undefined
+  /** States that other hosts reach it only through a TLS proxy, so that logins need no TLS. */
+  behindProxy?: boolean | undefined
 }
 
 /** The port of Confluent's registry. */
@@ -30,6 +32,12 @@ export const registrySettings = z.strictObject({
     .refine(host => hostProblem(host) === undefined, 'must be a host name or an IP address')
     .optional()
     .describe('The address to bind. Default: that of the client listener, or 127.0.0.1.'),
+  behindProxy: z
+    .boolean()
+    .optional()
+    .describe(
+      'States that other hosts reach it only through a TLS proxy, so that logins need no TLS.',
+    ),
 })
 
 type Given = boolean | SchemaRegistryOptions
@@ -37,7 +45,7 @@ type Given = boolean | SchemaRegistryOptions
 export const registryOption: z.ZodType<SchemaRegistryOptions | undefined, Given> = z
   .custom<Given>(
     value => typeof value === 'boolean' || (typeof value === 'object' && value !== null),
-    'must be true, false or { port, host }',
+    'must be true, false or { port, host, behindProxy }',
   )
   .transform(value => (typeof value === 'boolean' ? (value ? {} : undefined) : value))
   .pipe(registrySettings.optional())
@@ -61,7 +69,8 @@ interface Surroundings {
 
 /**
  * The registry is secured like the first listener that authenticates, so it is open only if all
- * listeners are. Throws ConfigError if other hosts could reach an open one by accident.
+ * listeners are. Throws ConfigError if other hosts could reach an open one by accident,
+ * or would send it passwords in clear text.
  */
 export function planRegistry(
   options: SchemaRegistryOptions | undefined,
@@ -77,7 +86,17 @@ export function planRegistry(
         'cluster has no authentication. Listen on 127.0.0.1, add users, or set allowUnauthenticated: true',
     )
   }
-  return { host, port, listener: (secured ?? listeners[0])?.name, needsLogin }
+  const plan = { host, port, listener: (secured ?? listeners[0])?.name, needsLogin }
+  const bound = registryAddress(plan, listeners)
+  // An open registry checks passwords too, if the cluster has users.
+  if ((needsLogin || hasUsers) && !bound.isTls && !isLoopback(bound.host) && !options.behindProxy) {
+    throw new ConfigError(
+      `schemaRegistry: passwords would travel to ${bound.host} in clear text. Use a SASL_SSL ` +
+        'listener, set schemaRegistry.host to 127.0.0.1, or put a TLS proxy in front of the ' +
+        'registry and set schemaRegistry.behindProxy: true (klamm up: --schema-registry-behind-proxy)',
+    )
+  }
+  return plan
 }
 
 /** Where the registry of a broker with these listeners is bound, and where clients reach it. */

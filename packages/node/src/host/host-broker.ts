@@ -125,7 +125,7 @@ export class HostBroker {
   static async start(settings: BrokerSettings, options: HostBrokerOptions): Promise<HostBroker> {
     warnOfSettings(settings, options.log)
     checkWritable(settings.dataDirectory)
-    if (settings.peers.isPrivate) keepPrivate(settings.dataDirectory, options.log)
+    keepPrivate(settings.dataDirectory)
     const self = new HostBroker(options.log)
     try {
       if (settings.backup?.restoreIfEmpty)
@@ -559,16 +559,9 @@ async function checkBackup(
 }
 
 function warnOfSettings(settings: BrokerSettings, log: Logger): void {
-  const { users, peers } = settings
   warnOfIgnoredConfigs(settings.config, settings.listeners, () => log)
   if (settings.voters.size === 2) {
     log.warn('two voters tolerate no failure, because a majority needs both; use three voters')
-  }
-  if (users.length > 0 && (peers.tls ?? peers.secrets ?? settings.privatePort) === undefined) {
-    log.warn(
-      'the peer port has no authentication, so any process that reaches it bypasses users and ' +
-        'ACLs: set peers.secret or peers.tls',
-    )
   }
 }
 
@@ -611,6 +604,7 @@ function nodeOptions(
     ...place,
     zone: settings.zone ?? `broker-${place.brokerId}`,
     listeners,
+    declaredUsers: settings.users,
     peerEndpoint: peers.advertised,
     dataDirectory,
     durability: settings.durability,

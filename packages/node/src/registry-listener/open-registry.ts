@@ -36,9 +36,6 @@ export async function openRegistry(
   const tls = isTls
     ? (await import('../security/tls/certificates.ts')).certificatesOf(config, name, log)
     : undefined
-  if (needsLogin && !isTls && !isLoopback(host)) {
-    log.warn('passwords are sent unencrypted to the schema registry; use a SASL_SSL listener')
-  }
   return schemaRegistry({
     tasks: new SchemaThread(nodeClock, memory.totalBytes),
     serve(front) {

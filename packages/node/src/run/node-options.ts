@@ -28,6 +28,7 @@ export interface NodeOptions extends OptionalTuning {
   readonly listeners: readonly ListenerPlan[]
   /** The initial users of a new cluster. */
   readonly firstUsers?: readonly UserCredential[]
+  readonly declaredUsers?: readonly { readonly name: string; readonly password: string }[]
   /** The advertised inter-broker address in a multi-host cluster. */
   readonly peerEndpoint?: { readonly host: string; readonly port: number }
   /** The data directory, or undefined to keep the data in memory. */

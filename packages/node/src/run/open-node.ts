@@ -145,6 +145,7 @@ async function open(
       inProcessNetwork: clients,
       runId: options.runId,
       firstUsers,
+      declaredUsers: options.declaredUsers ?? [],
       peerEndpoint: options.peerEndpoint,
       ...tuningOf(options),
       backup: { intervalMs: backup?.intervalMs, retentionMs: backup?.retentionMs },

@@ -109,7 +109,15 @@ test('metrics that require a token may listen on a non-loopback address', () => 
   expect(() => readBrokerFile(`${open}metricsToken: short`)).toThrow('metricsToken')
 })
 
-test('the client listener requires SASL if users are configured', () => {
-  const [listener] = readBrokerFile(`${whole}\nusers: [{ name: alice, password: x }]`).listeners
+test('the client listener requires SASL, and the peer port a secret, if users are configured', () => {
+  const file = `${whole}\nusers: [{ name: alice, password: x }]`
+  expect(() => readBrokerFile(file)).toThrow('through the peer port')
+  const withSecret = file.replace('peers: {', `peers: { secret: ${'s'.repeat(32)},`)
+  const [listener] = readBrokerFile(withSecret).listeners
   expect(listener?.protocol).toBe('SASL_PLAINTEXT')
+})
+
+test('a secret in the place of peers is not quoted', () => {
+  const file = whole.replace(/peers: .*/, 'peers: hunter2')
+  expect(() => readBrokerFile(file)).toThrow(/^(?!.*hunter2).*peers must be a map/)
 })

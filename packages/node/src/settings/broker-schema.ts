@@ -235,7 +235,9 @@ export const brokerSchema = z.strictObject({
   users: z
     .array(user)
     .default([])
-    .describe('The initial users of a new cluster. Must be the same on all voters.'),
+    .describe(
+      'The users. A start applies what has changed in the list. Must be the same on all brokers.',
+    ),
   allowUnauthenticated: z
     .union([z.boolean(), z.literal('metrics')])
     .default(false)

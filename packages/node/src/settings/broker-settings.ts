@@ -7,7 +7,7 @@ import { type ListenerPlan, type Tuning, tuningOf } from '@klamm/broker/config'
 import type { BackupOptions } from '../config/backup-option.ts'
 import { hostDefaults, replicationDefaults, serviceDefaults } from '../config/config-defaults.ts'
 import { checkedConfig } from '../config/config-names.ts'
-import { checkedListeners, isLoopback } from '../config/listeners.ts'
+import { authenticates, checkedListeners, isLoopback } from '../config/listeners.ts'
 import type { PlatformMarks } from '../config/platform-marks.ts'
 import { defaultRegistryPort, planRegistry, type RegistryPlan } from '../config/registry-option.ts'
 import { validationError } from '../config/yaml/validation-error.ts'
@@ -101,7 +101,11 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
   const voters = new Map(Object.entries(data.voters ?? {}).map(([id, at]) => [Number(id), at]))
   if (isFixed && voters.size === 0) throw new ConfigError('voters must list at least one broker')
   const addresses = isFixed ? fixedAddresses(data, voters.get(brokerId)) : joinAddresses(data)
-  const peers = peersOf(data, addresses)
+  const peers = peersOf(
+    data,
+    addresses,
+    data.users.length > 0 || listeners.some(each => authenticates(each, config)),
+  )
   checkMetricsAccess(data)
   const isAlone = isFixed ? voters.size === 1 && voters.has(brokerId) : join.length === 0
   if (data.backup?.restoreIfEmpty && !isAlone && (isFixed || data.backup.lease === false)) {
@@ -219,19 +223,27 @@ function registryOf(
 function peersOf(
   { peers = {}, id, allowUnauthenticated }: BrokerValues,
   { listen, advertised }: PeerAddresses,
+  hasLogins: boolean,
 ): BrokerSettings['peers'] {
   const { tls, secrets } = credentialsOf(peers)
   if (id === undefined && tls?.name !== undefined)
     throw new ConfigError('peers.tls.name needs a configured id, because join assigns the ids')
-  if ((tls ?? secrets) === undefined && !isLoopback(listen.host) && allowUnauthenticated !== true) {
+  const lacksCredentials = (tls ?? secrets) === undefined && allowUnauthenticated !== true
+  if (lacksCredentials && !isLoopback(listen.host)) {
     throw new ConfigError(
       'peers: without authentication, any host could impersonate a broker and read and write all ' +
         'data. Set peers.secret or peers.tls, listen on 127.0.0.1, or set allowUnauthenticated: true',
     )
   }
   // No setting can state port 0.
-  const isPrivate =
-    listen.port === 0 && (tls ?? secrets) === undefined && allowUnauthenticated !== true
+  const isPrivate = lacksCredentials && listen.port === 0
+  if (lacksCredentials && !isPrivate && hasLogins) {
+    throw new ConfigError(
+      'peers: clients must log in, but any process of this host could read and write all data ' +
+        'through the peer port. Set peers.secret or peers.tls, and restart all brokers together. ' +
+        'To leave the port open, set allowUnauthenticated: true',
+    )
+  }
   return { listen, advertised, tls, secrets, ...(isPrivate && { isPrivate }) }
 }
 

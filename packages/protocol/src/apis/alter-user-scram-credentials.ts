@@ -34,6 +34,22 @@ export const AlterUserScramCredentials = apiSchema({
       salt: bytes(),
       saltedPassword: bytes(),
     }),
+    /** Klamm only, between brokers: the changes to the users that the sender's settings declare. */
+    klammDeclared: array(
+      {
+        name: string(),
+        before: nullableString(),
+        after: nullableString(),
+        credentials: array({
+          mechanism: int8(),
+          iterations: int32(),
+          salt: string(),
+          storedKey: string(),
+          serverKey: string(),
+        }),
+      },
+      { tag: 10_000 },
+    ),
   },
   response: {
     /** How long the client is throttled because of a quota violation, in ms. */

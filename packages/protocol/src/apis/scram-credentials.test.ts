@@ -38,6 +38,7 @@ requestGoldens(
         saltedPassword: Uint8Array.of(3),
       },
     ],
+    klammDeclared: [],
   },
   { 0: '02 02 "a" 01 00 02 02 "b" 02 00001000 03 0102 02 03 00 00' },
 )

@@ -3,6 +3,7 @@
 import { firstUserRecords, type UserCredential } from '../image/users.ts'
 import { supportedFeatures } from '../records/features.ts'
 import type { MetadataRecord } from '../records/records.ts'
+import { markOf, markRecord } from './declared-users.ts'
 
 /**
  * Returns the records that the first controller writes to an empty metadata log. They enable the
@@ -16,5 +17,8 @@ export function firstRecords(
   const levels = supportedFeatures.map(({ name, maxLevel }): MetadataRecord => {
     return { kind: 'featureLevel', name, level: maxLevel }
   })
-  return [...levels, ...firstUserRecords(users, decoyKey)]
+  const marks = users
+    .filter(({ mechanism }) => mechanism === 'SCRAM-SHA-512')
+    .map(({ user, credential }) => markRecord(user, markOf(credential)))
+  return [...levels, ...firstUserRecords(users, decoyKey), ...marks]
 }

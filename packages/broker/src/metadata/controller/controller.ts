@@ -17,6 +17,7 @@ import { alterClientQuotas } from './client-quotas.ts'
 import { ClockReadings } from './clock-readings.ts'
 import { alterConfigs, incrementalAlterConfigs } from './configs.ts'
 import { createTopics } from './create-topics.ts'
+import { type DeclarationChange, declareUsers } from './declared-users.ts'
 import { Demoter, type Findings, type Times } from './demoter.ts'
 import { balanceLeaders, electLeaders, recoverLeaderless } from './elect-leaders.ts'
 import { updateFeatures } from './features.ts'
@@ -208,8 +209,13 @@ export class Controller {
   alterScramCredentials(
     alterations: readonly CredentialAlteration[],
     newDecoyKey: string,
+    requester?: string,
   ): Outcome<readonly AlteredUser[]> {
-    return alterScramCredentials(this.#state(), alterations, newDecoyKey)
+    return alterScramCredentials(this.#state(), alterations, newDecoyKey, requester)
+  }
+
+  declareUsers(changes: readonly DeclarationChange[], newDecoyKey: string): Outcome<undefined> {
+    return declareUsers(this.#state(), changes, newDecoyKey)
   }
 
   updateFeatures(updates: readonly FeatureUpdate[], validateOnly: boolean): Outcome<ItemResult> {

@@ -20,6 +20,9 @@ const noSuperUser =
 const noSaslListener =
   'Add a SASL_SSL or SASL_PLAINTEXT listener to the broker config before creating the first user, because that turns on ACLs.'
 
+const noAdminLeft =
+  'No super user with a password would be left to administer the cluster. Create another user, and add it to super.users first.'
+
 /** PLAINTEXT, then SASL_PLAINTEXT and SASL_SSL, as Kafka numbers them. */
 const plaintext = 0
 const saslProtocols: readonly number[] = [2, 3]
@@ -38,11 +41,14 @@ const maxIterations = 16_384
  * When an unknown user tries to log in, the broker sends a fake salt, so that clients cannot find
  * out which users exist. The fake salts are derived from a random key. `newDecoyKey` becomes that
  * key if the cluster has none yet.
+ *
+ * `requester` is the user who asks. It is undefined for the cluster's owner, who needs no password.
  */
 export function alterScramCredentials(
   state: ControllerState,
   alterations: readonly CredentialAlteration[],
   newDecoyKey: string,
+  requester?: string,
 ): Outcome<readonly AlteredUser[]> {
   const { image } = state
   const byUser = Map.groupBy(alterations, ({ user }) => user)
@@ -53,6 +59,10 @@ export function alterScramCredentials(
   }
   const records: MetadataRecord[] = []
   const room = new MetadataRoom(state)
+  const superUsers = superUsersIn(layersOf(state)).flatMap(
+    each => /^User:(.*)/s.exec(each)?.[1] ?? [],
+  )
+  const admins = new Set(superUsers.filter(user => image.users.profileOf(user) !== undefined))
   const reply = [...byUser].map(([user, own]): AlteredUser => {
     const seen = new Set<string>()
     for (const alteration of own) {
@@ -62,6 +72,15 @@ export function alterScramCredentials(
       if (problem !== undefined) return { user, ...problem }
       seen.add(alteration.mechanism)
     }
+    const isDeleted =
+      own.every(({ credential }) => credential === undefined) &&
+      own.length === Object.keys(image.users.profileOf(user) ?? {}).length
+    const isLastAdmin = admins.has(user)
+      ? admins.size === 1
+      : admins.size === 0 && user === requester
+    if (isDeleted && isLastAdmin && requester !== undefined)
+      return { user, ...refused('POLICY_VIOLATION', noAdminLeft) }
+    if (isDeleted) admins.delete(user)
     const noMemory = room.take(own.reduce((sum, each) => sum + growthBytes(each, image.users), 0))
     if (noMemory !== undefined) return { user, ...noMemory }
     for (const { mechanism, credential } of own) {

@@ -14,6 +14,9 @@ import {
 import type { UsersImage } from '../../metadata/index.ts'
 import { mechanismOf, verifierFor } from './credentials.ts'
 
+/** Whether the password or key of a login has been changed or deleted since it was checked. */
+export type IsRevoked = () => boolean
+
 export type Step =
   | { readonly kind: 'more'; readonly token: Uint8Array }
   | {
@@ -22,6 +25,7 @@ export type Step =
       readonly user: string
       /** How long the authentication is valid, in ms. Default: indefinitely. */
       readonly validMs?: number
+      readonly isRevoked?: IsRevoked
     }
   | { readonly kind: 'failed' }
 
@@ -32,7 +36,9 @@ export type Exchange = (token: Uint8Array, signal: AbortSignal) => Step | Promis
 export type CheckToken = (
   token: string,
   wallMs: number,
-) => Promise<{ readonly user: string; readonly validMs: number } | undefined>
+) => Promise<
+  { readonly user: string; readonly validMs: number; readonly isRevoked?: IsRevoked } | undefined
+>
 
 /**
  * The functions that validate login tokens on a listener. If a function is undefined, the listener
@@ -66,15 +72,27 @@ export function scramExchange(
 ): Exchange {
   const nonce = Buffer.from(secrets.random(nonceBytes)).toString('base64url')
   const server = new ScramServer(mechanism, nonce)
-  let user: string | undefined
+  let login: { readonly user: string; readonly isRevoked: IsRevoked } | undefined
   return message => {
-    if (user === undefined) {
-      user = server.begin(message)
+    if (login === undefined) {
+      const user = server.begin(message)
+      login = { user, isRevoked: watchCredential(users, user, mechanism) }
       return { kind: 'more', token: server.challenge(verifierFor(users(), user, mechanism)) }
     }
     const token = server.finish(message)
-    return token === undefined ? { kind: 'failed' } : { kind: 'authenticated', token, user }
+    return token === undefined ? { kind: 'failed' } : { kind: 'authenticated', token, ...login }
   }
+}
+
+/** Call it in the turn that reads the verifier, so that a change during the login is noticed. */
+function watchCredential(
+  users: () => UsersImage,
+  user: string,
+  mechanism: ScramMechanism,
+): IsRevoked {
+  const storedKey = (): string | undefined => users().credentialOf(user, mechanism)?.storedKey
+  const checked = storedKey()
+  return () => storedKey() !== checked
 }
 
 /** Takes equally long for a user who does not exist. */
@@ -93,8 +111,13 @@ export async function isPasswordRight(
 export function plainExchange({ users, secrets }: ExchangeDependencies): Exchange {
   return async (message, signal) => {
     const { user, password } = readPlainMessage(message)
+    const mechanism = mechanismOf(users(), user)
+    const hasChanged = watchCredential(users, user, mechanism)
+    // A new credential of the preferred mechanism replaces the password too.
+    const isRevoked = (): boolean =>
+      hasChanged() || (mechanism !== 'SCRAM-SHA-512' && mechanismOf(users(), user) !== mechanism)
     const isRight = await isPasswordRight(users(), secrets, { user, password }, signal)
-    return isRight ? { kind: 'authenticated', token: noBytes, user } : { kind: 'failed' }
+    return isRight ? { kind: 'authenticated', token: noBytes, user, isRevoked } : { kind: 'failed' }
   }
 }
 

@@ -1,5 +1,4 @@
-// Creates the SCRAM credentials of a new cluster's users. Runs in the process that has the
-// passwords, so that brokers never see them.
+// Creates the SCRAM credentials of the users that a broker's settings declare.
 
 import { Buffer } from 'node:buffer'
 import type { Secrets } from '@klamm/base/env'
@@ -14,9 +13,14 @@ import { credentialIn } from './credentials.ts'
 const iterations = 16_384
 const saltBytes = 16
 
+export interface DeclaredUser {
+  readonly name: string
+  readonly password: string
+}
+
 /** Each user gets a credential for every SCRAM mechanism. */
 export async function newUsers(
-  users: readonly { readonly name: string; readonly password: string }[],
+  users: readonly DeclaredUser[],
   secrets: Secrets,
 ): Promise<readonly UserCredential[]> {
   const made: UserCredential[] = []

@@ -49,6 +49,15 @@ export class SaslMachine {
     return this.#principal !== undefined
   }
 
+  isExpired(nowMs: number): boolean {
+    return nowMs >= this.#expiresMs
+  }
+
+  /** Ends the session before its time. The client may still authenticate again. */
+  expire(): void {
+    this.#expiresMs = Number.NEGATIVE_INFINITY
+  }
+
   /** Whether the request is allowed now. A disallowed request closes the connection. */
   allows(apiKey: number, nowMs: number): boolean {
     switch (this.#phase) {

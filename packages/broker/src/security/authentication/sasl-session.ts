@@ -8,7 +8,7 @@ import {
   type SaslHandshakeResponse,
 } from '@klamm/protocol'
 import type { Principal } from '../principal.ts'
-import type { Exchange, Step } from './exchanges.ts'
+import type { Exchange, IsRevoked, Step } from './exchanges.ts'
 import { SaslMachine } from './sasl-machine.ts'
 
 export interface SaslSessionOptions {
@@ -33,6 +33,7 @@ export class SaslSession {
   #mechanism = ''
   #exchange: Exchange | undefined
   #hasBareTokens = false
+  #isRevoked: IsRevoked | undefined
 
   constructor(options: SaslSessionOptions) {
     this.#options = options
@@ -66,6 +67,20 @@ export class SaslSession {
     return this.#hasBareTokens && this.#machine.phase === 'exchange'
   }
 
+  get isExpired(): boolean {
+    return this.#machine.isExpired(this.#options.clock.monotonicMs())
+  }
+
+  /**
+   * Whether the password or key of the latest login is no longer valid. If so, the session allows
+   * no further request. Requests do not call this, so that they pay nothing for it.
+   */
+  checkRevoked(): boolean {
+    const isRevoked = this.#isRevoked?.() === true
+    if (isRevoked) this.#machine.expire()
+    return isRevoked
+  }
+
   allows(apiKey: number): boolean {
     return this.#machine.allows(apiKey, this.#options.clock.monotonicMs())
   }
@@ -93,10 +108,11 @@ export class SaslSession {
     const { maxReauthMs, failureDelayMs, clock } = this.#options
     const step = await this.#step(token, signal)
     if (step.kind === 'more') return answer({ authBytes: step.token })
-    if (step.kind === 'authenticated') {
+    if (step.kind === 'authenticated' && step.isRevoked?.() !== true) {
       const principal = { type: 'User', name: step.user }
       const validMs = Math.floor(Math.min(maxReauthMs, step.validMs ?? Number.POSITIVE_INFINITY))
       if (this.#machine.authenticated({ principal, validMs }, clock.monotonicMs())) {
+        this.#isRevoked = step.isRevoked
         const sessionLifetimeMs = Number.isSafeInteger(validMs) ? validMs : 0
         return answer({ authBytes: step.token, sessionLifetimeMs })
       }

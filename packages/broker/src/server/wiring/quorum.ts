@@ -11,6 +11,7 @@ import { LevelRaise } from '../../quorum/level-raise.ts'
 import { Quorum } from '../../quorum/quorum.ts'
 import type { BrokerStores } from '../../storage/broker-stores.ts'
 import type { BrokerListeners } from '../broker-listeners.ts'
+import { UserDeclaration } from '../user-declaration.ts'
 import { hasCaughtUp, type WiringContext } from './context.ts'
 
 interface QuorumDependencies {
@@ -81,6 +82,15 @@ export function createLevelRaise(
     sessionTimeoutMs: times.sessionTimeoutMs,
     onFailure,
   })
+}
+
+export function createUserDeclaration(
+  { env, options, image, later, onFailure }: WiringContext,
+  controller: ControllerChannel,
+): UserDeclaration {
+  const { declaredUsers: users = [], firstUsers: credentials = [] } = options
+  const isOpen = (): boolean => later.startGate.isOpen
+  return new UserDeclaration({ env, users, credentials, controller, image, isOpen, onFailure })
 }
 
 export function createPeerMonitor(

@@ -13,7 +13,7 @@ const key = { accessKeyId: 'KEY1', secretAccessKey: 'secret', user: 'alice' }
 const signing = { ...key, region: 'eu-west-1', nowMs }
 const authenticator = new IamAuthenticator(new Map([['KEY1', key]]), silentLogger)
 const { checkIamMessage, checkToken } = authenticator.checks()
-const alice = { user: 'alice', validMs: 900_000 }
+const alice = { user: 'alice', validMs: 900_000, isRevoked: expect.any(Function) }
 
 test.each([
   { 'user-agent': 'other', unknown: 'field' },
@@ -23,6 +23,20 @@ test.each([
 ])('a message with %j is accepted', async fields => {
   const message = { ...JSON.parse(iamMessageOf(signConnect(signing))), ...fields }
   expect(await checkIamMessage?.(JSON.stringify(message), nowMs)).toEqual(alice)
+})
+
+test.each([
+  ['stays', key, false],
+  ['is removed', undefined, true],
+  ['gets another secret', { ...key, secretAccessKey: 'new' }, true],
+  ['gets another principal', { ...key, user: 'bob' }, true],
+])('a login whose key %s is revoked or not', async (_name, later, isRevoked) => {
+  const keys = new Map([['KEY1', key]])
+  const checks = new IamAuthenticator(keys, silentLogger).checks()
+  const login = await checks.checkToken?.(iamTokenOf(signConnect(signing)), nowMs)
+  keys.clear()
+  if (later !== undefined) keys.set('KEY1', { ...later })
+  expect(login?.isRevoked?.()).toBe(isRevoked)
 })
 
 test('with a region, signatures for other regions are rejected', async () => {

@@ -1,5 +1,5 @@
 // IAM authentication as in Amazon MSK: verifies a client's signed request with local access keys,
-// and calls no AWS service. The session ends when the signature expires.
+// and calls no AWS service. The session ends when the signature expires, or its key is removed.
 
 import type { Logger } from '@klamm/base/env'
 import type { CheckToken, TokenChecks } from '@klamm/broker'
@@ -12,6 +12,7 @@ import {
   readIamToken,
 } from './connect-request.ts'
 import {
+  type AccessKey,
   type AccessKeys,
   type Rejected,
   readSignature,
@@ -33,6 +34,8 @@ export class IamAuthenticator {
   readonly #keys: AccessKeys | 'any'
   readonly #log: Logger
   readonly #region: string | undefined
+  /** The keys that the current task has looked up. */
+  readonly #lookedUp = new Map<string, AccessKey | undefined>()
 
   /**
    * If `keys` is 'any', signatures are not verified, and the access key id is used as the user
@@ -73,6 +76,23 @@ export class IamAuthenticator {
     return { isValid: true, accessKeyId, user: accessKeyId, region, validMs }
   }
 
+  #watch(accessKeyId: string): () => boolean {
+    const keys = this.#keys
+    if (keys === 'any') return () => false
+    const checked = keys.get(accessKeyId)
+    return () => {
+      const key = this.#currentKey(keys, accessKeyId)
+      return key?.secretAccessKey !== checked?.secretAccessKey || key?.user !== checked?.user
+    }
+  }
+
+  /** A look-up asks the file system, so a check of all connections makes only one for each key. */
+  #currentKey(keys: AccessKeys, accessKeyId: string): AccessKey | undefined {
+    if (this.#lookedUp.size === 0) void Promise.resolve().then(() => this.#lookedUp.clear())
+    if (!this.#lookedUp.has(accessKeyId)) this.#lookedUp.set(accessKeyId, keys.get(accessKeyId))
+    return this.#lookedUp.get(accessKeyId)
+  }
+
   #check(read: (text: string) => ConnectRequest | undefined): CheckToken {
     return async (text, wallMs) => {
       const request = text.length > maxTextLength ? undefined : read(text)
@@ -80,7 +100,10 @@ export class IamAuthenticator {
         request?.query.get('Action') === connectAction
           ? this.verify(httpRequestOf(request), wallMs)
           : rejected('malformed', `the client did not send a signed ${connectAction} request`)
-      if (result.isValid) return { user: result.user, validMs: result.validMs }
+      if (result.isValid) {
+        const { user, validMs, accessKeyId } = result
+        return { user, validMs, isRevoked: this.#watch(accessKeyId) }
+      }
       this.#log.warn('rejected an IAM signature', { reason: result.message })
       return undefined
     }

@@ -1,0 +1,114 @@
+// A restart applies what has changed in `users`, and keeps what was changed at run time.
+
+import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { Kafka } from '@klamm/client'
+import { startBroker, startCluster } from '@klamm/cluster'
+import { expect, test } from 'vitest'
+import { freePorts } from '../free-ports.ts'
+
+type Users = { name: string; password: string }[]
+
+const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
+const config = { 'super.users': 'User:root', 'connection.failed.authentication.delay.ms': 0 }
+const usersOf = (logins: string[]): Users =>
+  logins.map(login => login.split(':')).map(([name = '', password = '']) => ({ name, password }))
+
+/** The logins that work, with both mechanisms alike. */
+async function accepted(port: number, ...logins: string[]): Promise<string[]> {
+  const found: string[] = []
+  for (const { name: username, password } of usersOf(logins)) {
+    const results = mechanisms.map(async mechanism => {
+      const sasl = { mechanism, username, password }
+      await using admin = new Kafka({
+        brokers: [`127.0.0.1:${port}`],
+        sasl,
+        logger: 'silent',
+      }).admin()
+      return await admin.connect().then(
+        () => 'accepted',
+        ({ code }) => code,
+      )
+    })
+    const [first, second] = await Promise.all(results)
+    expect(second).toBe(first)
+    if (first === 'accepted') found.push(`${username}:${password}`)
+    else expect(first).toBe('SASL_AUTHENTICATION_FAILED')
+  }
+  return found
+}
+
+const common = { config, logLevel: 'silent', durability: 'os' } as const
+const starts = {
+  startBroker: async (dataDirectory: string, port: number, users: Users) => {
+    const clients = { listen: `127.0.0.1:${port}`, protocol: 'SASL_PLAINTEXT' } as const
+    const broker = await startBroker({
+      ...common,
+      dataDirectory,
+      clients,
+      users,
+      mode: 'inline',
+      env: {},
+    })
+    await broker.ready()
+    return broker
+  },
+  startCluster: async (dataDirectory: string, port: number, users: Users) => {
+    const own = { ...config, listeners: `SASL_PLAINTEXT://127.0.0.1:${port}` }
+    const cluster = await startCluster({
+      ...common,
+      mode: 'inline',
+      dataDirectory,
+      users,
+      config: own,
+    })
+    await cluster.ready()
+    return cluster
+  },
+}
+
+test.each(Object.entries(starts))('%s applies the changes in users', async (_name, open) => {
+  const directory = join(temporaryDirectory(), 'data')
+  const port = await freePorts(3)
+  const start = (...logins: string[]) => open(directory, port, usersOf(logins))
+  await (await start()).close()
+  {
+    await using first = await start('root:1', 'rotated:1', 'deleted:1', 'removed:1')
+    expect(await accepted(port, 'root:1', 'removed:1')).toHaveLength(2)
+    await using admin = first.client().admin()
+    const changes = Object.entries({ rotated: '2', deleted: null, added: '1' })
+    await admin.alterScramUsers(
+      changes.flatMap(([user, password]) =>
+        mechanisms.map(mechanism => ({ user, mechanism, password })),
+      ),
+    )
+  }
+  const all = 'root:1 root:2 rotated:1 rotated:2 deleted:1 removed:1 added:1 new:1'.split(' ')
+  const expected = ['root:2', 'rotated:2', 'added:1', 'new:1']
+  {
+    await using _second = await start('root:2', 'rotated:1', 'deleted:1', 'new:1')
+    expect(await accepted(port, ...all)).toEqual(expected)
+  }
+  await using _withoutUsers = await start()
+  expect(await accepted(port, ...expected)).toEqual(expected)
+})
+
+test('the first declaration that a cluster with users sees undoes no change', async () => {
+  const directory = join(temporaryDirectory(), 'data')
+  const port = await freePorts(1)
+  const start = (...logins: string[]) => starts.startBroker(directory, port, usersOf(logins))
+  {
+    await using first = await start()
+    await using admin = first.client().admin()
+    await admin.alterScramUsers(
+      mechanisms.map(mechanism => ({ user: 'root', mechanism, password: 'rotated' })),
+    )
+  }
+  const all = ['root:leaked', 'root:rotated', 'root:new', 'deleted:1']
+  {
+    await using _second = await start('root:leaked', 'deleted:1')
+    expect(await accepted(port, ...all)).toEqual(['root:rotated'])
+  }
+  await using _third = await start('root:new', 'deleted:1')
+  expect(await accepted(port, ...all)).toEqual(['root:new'])
+})
