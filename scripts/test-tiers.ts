@@ -81,7 +81,7 @@ const slowSimulations: Readonly<Record<string, readonly string[]>> = {
   rebalances: ['no-skips', 'patterns'],
   replication: ['malformed-batches'],
   schedule: ['failover'],
-  share: ['poison-jobs'],
+  share: ['failing-records', 'poison-jobs'],
   shrinking: ['regressions'],
   slow: ['demoted', 'failover'],
   snapshots: ['snapshots'],

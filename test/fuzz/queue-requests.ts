@@ -158,6 +158,7 @@ export class QueueRequests {
       acknowledgeTypes: Array.from({ length }, () => random.pick([0, 1, 1, 2, 2, 3, 3, 4])),
       klammError: random.pick([null, null, '', 'failed', '€'.repeat(2_000)]),
       klammNotAttempted: random.chance(0.2),
+      klammNeedsDeadLetter: random.chance(0.2),
     }
   }
 

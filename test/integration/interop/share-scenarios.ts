@@ -134,7 +134,7 @@ async function sharesPartitions(site: Site): Promise<void> {
 }
 
 async function acknowledges(site: Site): Promise<void> {
-  await using numbers = await Numbers.create(site, 1, { 'share.delivery.count.limit': '3' })
+  await using numbers = await Numbers.create(site, 1, { 'share.delivery.count.limit': '2' })
   await numbers.send([0, 1, 'not JSON', 2, 3])
   const seen: string[] = []
   const unreadable: number[] = []
@@ -143,15 +143,15 @@ async function acknowledges(site: Site): Promise<void> {
     seen.push(`${value}#${deliveryCount}`)
     if (value === 1) await message.reject({ error: 'bad' })
     if (value === 2 && deliveryCount === 1) await message.release()
-    if (value === 3) throw new Error('always fails')
+    if (value === 3 && deliveryCount < 3) throw new Error('fails up to the limit')
   }
   numbers
-    .run({ eachMessage, concurrency: 3 })
+    .run({ eachMessage, concurrency: 3 }, { onRecordError: 'reject' })
     .on('recordError', ({ offset }) => unreadable.push(offset))
-  await numbers.until(() => seen.length >= 7 && unreadable.length >= 3)
+  await numbers.until(() => seen.length >= 7 && unreadable.length >= 1)
   assert.deepEqual(await numbers.unfinished(), [])
   assert.deepEqual(seen.sort(), ['0#1', '1#1', '2#1', '2#2', '3#1', '3#2', '3#3'])
-  assert.deepEqual(unreadable, [2, 2, 2])
+  assert.deepEqual(unreadable, [2])
 }
 
 async function confirmsDuringFetch(site: Site): Promise<void> {

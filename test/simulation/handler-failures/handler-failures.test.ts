@@ -276,6 +276,10 @@ test.each(['consumer', 'shareConsumer'])(
           .consumer({ ...retrying, ...options })
           .run({ eachMessage: (each, { signal }) => handle(each, signal) })
       } else {
+        const forGroups = { 'errors.deadletterqueue.group.enable': 'true' }
+        await kafka.admin().createTopics({ topics: [{ topic: 'dlq.in', configs: forGroups }] })
+        const configs = { 'errors.deadletterqueue.topic.name': 'dlq.in' }
+        await kafka.admin().alterConfigs({ resources: [{ type: 'group', name: 'g', configs }] })
         void kafka
           .shareConsumer({ ...base, ...options })
           .run({ eachMessage: each => handle(each, each.signal) })
@@ -288,6 +292,29 @@ test.each(['consumer', 'shareConsumer'])(
         expect.objectContaining({ offset: 1 }),
       )
     })(),
+)
+
+test(
+  'a share consumer skips aborted messages unless its group asks for them',
+  scene([['a']], async ({ kafka, sleep }) => {
+    const producer = kafka.producer({ transactionalId: 'tx' })
+    for (const outcome of ['abort', 'commit'] as const) {
+      const transaction = await producer.beginTransaction()
+      await transaction.send({ topic: 'in', messages: [{ value: outcome }] })
+      await transaction[outcome]()
+    }
+    const configs = {
+      'share.auto.offset.reset': 'earliest',
+      'share.isolation.level': 'read_uncommitted',
+    }
+    await kafka.admin().alterConfigs({ resources: [{ type: 'group', name: 'all', configs }] })
+    const calls = { g: [], all: [] }
+    for (const [groupId, seen] of Object.entries(calls)) {
+      void kafka.shareConsumer({ ...base, groupId }).run({ eachMessage: handlerOf(seen) })
+    }
+    await sleep(10_000)
+    expect(calls).toEqual({ g: ['a', 'commit'], all: ['a', 'abort', 'commit'] })
+  }),
 )
 
 test(

@@ -68,7 +68,7 @@ export class KafkaMember {
   async poll(verdicts: readonly Verdict[] = [], maxRecords = 500): Promise<Delivery[]> {
     const acknowledgementBatches = verdicts.map(([{ offset }, type]) => ({
       ...{ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [acknowledgeTypes[type]] },
-      ...{ klammError: null, klammNotAttempted: false },
+      ...{ klammError: null, klammNotAttempted: false, klammNeedsDeadLetter: false },
     }))
     const { topicId } = this.#site.leader(this.#queue)!
     const { responses } = await (await this.#leader).request(ShareFetch, 1, {

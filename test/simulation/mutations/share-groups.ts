@@ -10,9 +10,11 @@ import { SharePartitionState } from '../../../packages/broker/src/share/core/sha
 import { SharePartition } from '../../../packages/broker/src/share/share-partition.ts'
 import { StateStore } from '../../../packages/broker/src/share/state-store.ts'
 import { PartitionLocks } from '../../../packages/client/src/share/core/partition-locks.ts'
+import { WaitingRetries } from '../../../packages/client/src/share/waiting-retries.ts'
+import { type FailingOptions, runFailingRecords } from '../share/failing-records.ts'
 import { runLateAcknowledgement } from '../share/late-acknowledgement.ts'
 import { runReplacedLeader } from '../share/replaced-leader.ts'
-import { type Mutation, method, together, type Undo } from './mutation.ts'
+import { type Mutation, method, together, type Undo, violationOf } from './mutation.ts'
 
 /** The share partitions acquire and acknowledge as if the group had these configs. */
 export function withRules(change: (rules: ShareRules) => Partial<ShareRules>): Undo {
@@ -35,6 +37,19 @@ export function withRules(change: (rules: ShareRules) => Partial<ShareRules>): U
 
 async function replacedLeader(seed: number): Promise<Error | undefined> {
   return (await runReplacedLeader(seed)).failure
+}
+
+function failingRecords(options: FailingOptions): NonNullable<Mutation['hunt']> {
+  return seed => runFailingRecords(seed, options).then(() => undefined, violationOf)
+}
+
+/** Klamm's client gets the rules of other clients. */
+function withKafkasRules(): Undo {
+  return method(SharePartitionState.prototype, 'acquire', original => {
+    return function (member, limits, inputs) {
+      return original.call(this, member, limits, { ...inputs, isForKlamm: false })
+    }
+  })
 }
 
 export const shareGroupMutations: readonly Mutation[] = [
@@ -83,6 +98,24 @@ export const shareGroupMutations: readonly Mutation[] = [
     what: 'a record is delivered again after it has reached the delivery limit',
     needsLoad: 'shares',
     apply: () => withRules(({ deliveryLimit }) => ({ deliveryLimit: deliveryLimit + 1 })),
+  },
+  {
+    name: 'shr-outage-discards-records',
+    what: 'a record whose handler keeps failing is discarded at the delivery limit',
+    hunt: failingRecords({ trouble: 'outage' }),
+    apply: withKafkasRules,
+  },
+  {
+    name: 'shr-crashes-discard-records',
+    what: 'a record whose process keeps crashing is discarded at the delivery limit',
+    hunt: failingRecords({ trouble: 'kills' }),
+    apply: withKafkasRules,
+  },
+  {
+    name: 'cli-share-releases-on-kafka',
+    what: 'the share consumer releases a failed record to Apache Kafka, which then discards it',
+    hunt: failingRecords({ trouble: 'outage', onApacheKafka: true }),
+    apply: () => method(WaitingRetries.prototype, 'failed', () => () => ({ type: 'release' })),
   },
   {
     name: 'shr-locks-last-longer',

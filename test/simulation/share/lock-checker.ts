@@ -134,12 +134,10 @@ export class LockChecker {
     const least = stored.deliveryCount(offset) + 1
     const isNext = before === undefined ? count >= least : count === before.deliveryCount + 1
     demand('SHR-3', isNext, () => `${delivered()} after ${before?.deliveryCount ?? least - 1}`)
-    const extra = share.isQueue && suspicion === suspicions.alone ? 1 : 0
-    demand(
-      'SHR-3',
-      count <= this.#options.attempts + extra,
-      () => `${delivered()}, above the limit`,
-    )
+    // All members are Klamm's client, so the limit needs a dead letter topic.
+    const hasLimit = share.group.config.deadLetterTopic !== undefined
+    const limit = this.#options.attempts + (suspicion === suspicions.alone ? 1 : 0)
+    demand('SHR-3', !hasLimit || count <= limit, () => `${delivered()}, above the limit`)
     demand('QUE-2', nowMs >= (before?.notBeforeMs ?? 0), () => {
       return `${delivered()} before the end of its back-off at ${before?.notBeforeMs}`
     })

@@ -1,7 +1,8 @@
 // Share consumers of the topic that the other programs write, compact and truncate.
 //
-// SHR-4 a record is finished only if it was processed, reached the delivery limit or is obsolete,
-// and is not delivered again after a client has received the confirmation that it is finished
+// SHR-4 a record is not delivered again after a client has received the confirmation that it is
+// finished
+// SHR-8 a record is finished only if a handler has accepted or rejected it, or it is obsolete
 
 import type { Admin } from '@klamm/client'
 import { demand } from '../violation.ts'
@@ -46,7 +47,7 @@ export async function prepareSharing(admin: Admin, context: ShareContext): Promi
     for (const [i, event] of locks.events.entries()) {
       const key = placeKey(event)
       const isDelivery = event.type === 'deliver'
-      if (isDelivery ? event.deliveryCount === share.attempts : decided.has(key)) explained.add(key)
+      if (!isDelivery && decided.has(key)) explained.add(key)
       if (!isDelivery) continue
       demand('SHR-4', i < (confirmedAt.get(key) ?? Number.POSITIVE_INFINITY), () => {
         return `${key} was delivered at ${event.atMs}, after its acknowledgement was confirmed`
@@ -57,11 +58,7 @@ export async function prepareSharing(admin: Admin, context: ShareContext): Promi
         const key = placeKey({ topic, partition, offset })
         const hasReason =
           explained.has(key) || checkers.isNeedless(topicId, partition, offset, offset + 1)
-        demand(
-          'SHR-4',
-          hasReason,
-          () => `${key} is finished, but was neither processed nor at its limit`,
-        )
+        demand('SHR-8', hasReason, () => `${key} is finished, but no handler has finished it`)
       }
     }
   }

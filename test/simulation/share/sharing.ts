@@ -73,7 +73,8 @@ export class Sharing implements Program {
     if (!this.#isCalm && random.chance(0.2)) {
       await clock.sleep(random.chance(0.1) ? 2 * lockMs * random.float() : 50 * random.float())
     }
-    const choice = random.float()
+    // Each failure doubles a back-off, which would outlast the run.
+    const choice = this.#isCalm ? 1 : random.float()
     if (choice < 0.05) throw failure
     if (choice < 0.15) return void message.release({ attempted: choice < 0.12 })
     const key = placeKey(message)

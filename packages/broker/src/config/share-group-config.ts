@@ -28,6 +28,8 @@ export interface ShareGroupConfig {
   readonly heartbeatIntervalMs: number
   readonly offsetReset: OffsetReset
   readonly isReadCommitted: boolean
+  /** The same for the fetches of Klamm's client, whose default is `read_committed`. */
+  readonly isReadCommittedByKlamm: boolean
   readonly lockDurationMs: number
   readonly maxRecordLocks: number
   /** `klamm.attempts`, or else `share.delivery.count.limit`. */
@@ -72,6 +74,7 @@ export function shareGroupConfig(
     // stored this config without validating it.
     offsetReset: parseOffsetReset(text('share.auto.offset.reset')) ?? 'latest',
     isReadCommitted: text('share.isolation.level') === 'read_committed',
+    isReadCommittedByKlamm: values.get('share.isolation.level')?.trim() !== 'read_uncommitted',
     lockDurationMs: ranged('share.record.lock.duration.ms'),
     maxRecordLocks: ranged('share.partition.max.record.locks'),
     deliveryLimit: numberOf(text('klamm.attempts')) || ranged('share.delivery.count.limit'),

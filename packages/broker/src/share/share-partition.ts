@@ -157,7 +157,7 @@ export class SharePartition {
     owner?: BufferOwner,
   ): DeliveredRecords | undefined {
     const { state } = this.store
-    const inputs = this.#inputs()
+    const inputs = this.#inputs(limits.maxSuspicion !== undefined)
     this.#usedMs = inputs.nowMs
     this.#isExhausted = true
     if (state === undefined) this.#reload(inputs.nowMs)
@@ -176,7 +176,11 @@ export class SharePartition {
     // fetch would then reach this line again, in an endless loop. So skip the call for now. The
     // earlier write calls `scheduleUpdate` when it ends.
     if (state.hasChanges && this.store.isIdle) this.scheduleUpdate()
-    this.#isExhausted = acquired.length === 0 && limits.atLeastOneBatch && !plan.hasWithheld
+    // Another client may read on where Klamm's waits for an open transaction.
+    const isLeftForOthers =
+      plan.hasWithheld ||
+      (!this.group.config.isReadCommitted && inputs.log.endOffset < this.partition.highWatermark)
+    this.#isExhausted = acquired.length === 0 && limits.atLeastOneBatch && !isLeftForOthers
     if (acquired.length === 0) return undefined
     this.#countMemory()
     const chunks = inputs.log.chunks(plan.batches, owner)
@@ -353,15 +357,18 @@ export class SharePartition {
     this.#unfinishedRecords = records
   }
 
-  #inputs() {
+  #inputs(isForKlamm = false) {
     const { clock, random, openedBatches } = this.#context
-    const { config } = this.group
+    const { isReadCommitted, isReadCommittedByKlamm } = this.group.config
+    const skipsMore = isForKlamm && isReadCommittedByKlamm && !isReadCommitted
+    const config = skipsMore ? { ...this.group.config, isReadCommitted: true } : this.group.config
     const isShort = isShortOfMemory(this.#context)
     const maxRecordLocks = Math.min(config.maxRecordLocks, reducedMaxRecordLocks)
     return {
       log: new ShareLogReader(this.partition, openedBatches, config.isReadCommitted),
       rules: isShort ? { ...config, maxRecordLocks } : config,
       isQueue: this.isQueue,
+      isForKlamm,
       nowMs: clock.monotonicMs(),
       random,
     }

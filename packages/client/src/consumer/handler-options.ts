@@ -10,8 +10,8 @@ export interface ConsumerHandlerOptions {
   /**
    * How often `run` tries each message, from 1 to Infinity. After the last attempt, or an
    * `UnrecoverableError`, a consumer writes the message to `deadLetterTopic`, and fails if it has
-   * none. A share consumer rejects the message. Default: none, so `retryFor` or the share group's
-   * delivery limit applies.
+   * none. A share consumer's message goes to the group's dead letter topic, or else is delivered
+   * again. Default: none, so `retryFor` or the share group's back-off applies.
    */
   readonly attempts?: number | undefined
   /**

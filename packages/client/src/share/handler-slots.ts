@@ -19,7 +19,6 @@ import {
   accepted,
   acquisitionOf,
   beginRetry,
-  failureAcknowledgement,
   type MessageLock,
   type ShareMessage,
 } from './share-message.ts'
@@ -31,6 +30,7 @@ export interface HandlerSlotsOptions<K, V> {
   readonly groupId: string
   readonly handling: Handling
   readonly events: EventHub<ShareConsumerEvents<K, V>>
+  readonly isKlamm: () => boolean
   /** Called when a handler slot has become free or an acknowledgement was queued. */
   readonly onChange: () => void
 }
@@ -54,7 +54,7 @@ export class HandlerSlots<K, V> {
   /** The handlers that have returned a promise. Undefined if slow ones are not reported. */
   #calls: Map<ShareMessage<K, V>, RunningCall> | undefined
   #callCount = 0
-  readonly #retries: WaitingRetries | undefined
+  readonly #retries: WaitingRetries
   readonly #warnings: LogThrottle
   /**
    * Fetched messages that are waiting for a handler. Entries before index `#next` have already been
@@ -76,9 +76,9 @@ export class HandlerSlots<K, V> {
 
   constructor(options: HandlerSlotsOptions<K, V>) {
     this.#options = options
-    const { core, handling, onChange } = options
+    const { core, groupId, handling, isKlamm, onChange: onDue } = options
     this.#quarantine = quarantineOf(core.env.clock)
-    this.#retries = handling.retry && new WaitingRetries(core.env, handling.retry, onChange)
+    this.#retries = new WaitingRetries({ core, groupId, policy: handling.retry, isKlamm, onDue })
     this.#warnings = new LogThrottle(core.env.clock, deadLetterWarningIntervalMs)
   }
 
@@ -135,7 +135,7 @@ export class HandlerSlots<K, V> {
 
   /** Call when the broker has confirmed a lock's acknowledgement, or the lock was lost. */
   onLockEnded(lock: MessageLock): void {
-    this.#retries?.remove(lock)
+    this.#retries.remove(lock)
     if (lock.suspicion !== suspicions.none) this.#clear(lock)
   }
 
@@ -177,15 +177,21 @@ export class HandlerSlots<K, V> {
 
   /** Releases the messages that are between two attempts. */
   releaseRetries(): void {
-    for (const lock of this.#retries?.takeAll() ?? []) giveBack(lock)
+    for (const lock of this.#retries.takeAll()) giveBack(lock)
+  }
+
+  /** For a record that cannot be read. */
+  retryLater(lock: MessageLock, error: string, readAgain: () => void): void {
+    const acknowledgement = this.#retries.failed(lock, error, readAgain)
+    if (acknowledgement !== undefined) lock.owner.acknowledge(lock, acknowledgement)
   }
 
   /** Returns false if no retry is due. */
   #runRetry(): boolean {
-    const lock = this.#retries?.takeDue()
+    const lock = this.#retries.takeDue()
     if (lock !== undefined && isUndecided(lock)) {
       const message = lock.message as ShareMessage<K, V>
-      message[beginRetry]()
+      message[beginRetry](this.#options.handling.retry === undefined)
       this.#run(message)
     }
     return lock !== undefined
@@ -273,17 +279,17 @@ export class HandlerSlots<K, V> {
   /** Undefined if this consumer will retry the message. */
   #acknowledgementAfter(message: ShareMessage<K, V>, error: unknown): Acknowledgement | undefined {
     const lock = message[acquisitionOf]()
-    if (!this.#retries || !isUndecided(lock)) return failureAcknowledgement('release', error)
-    if (this.#retries.failed(lock, error)) return undefined
+    const acknowledgement = isUndecided(lock) ? this.#retries.failed(lock, error) : undefined
+    if (acknowledgement?.type !== 'reject') return acknowledgement
     this.#warnings.log(suppressed => {
       const { core, groupId } = this.#options
       const { topic, partition, offset } = message
       core.env.log.warn(
-        "a message has failed and is rejected: it goes to the group's dead letter topic, if any",
+        "a message has failed its last attempt: it goes to the group's dead letter topic, or else is delivered again",
         { groupId, topic, partition, offset, suppressed, error },
       )
     })
-    return failureAcknowledgement('reject', error)
+    return acknowledgement
   }
 
   #finish(message: ShareMessage<K, V>, acknowledgement: Acknowledgement | undefined): void {

@@ -31,6 +31,8 @@ export interface MessageTarget<K, V> {
   readonly options: ResolvedShareOptions<K, V>
   readonly onMessage: (message: ShareMessage<K, V>) => void
   readonly onRecordError: (event: ShareConsumerEvents['recordError']) => void
+  /** Releases an unreadable record, or calls `readAgain` later if that could discard it. */
+  readonly retryLater: (lock: MessageLock, error: string, readAgain: () => void) => void
   /** Called whenever the application acknowledges one of the messages. */
   readonly onAcknowledged: () => void
 }
@@ -62,6 +64,7 @@ export class MessageBuilder<K, V> implements AcquiredSink {
     const { keyBuffer: key, valueBuffer: value, timestamp } = cursor
     const headers = headersOf(cursor)
     const lock = this.#locks.acquire(offset, offset, this.#terms)
+    lock.deliveryCount = deliveryCount
     lock.suspicion = range.klammSuspicion ?? 0
     if (unprepared === undefined) {
       this.#deliver(lock, deliveryCount, timestamp, key, value, headers)
@@ -69,21 +72,24 @@ export class MessageBuilder<K, V> implements AcquiredSink {
     }
     const pass = (failure: KafkaError | undefined): void => {
       if (lock.isFinished) return
-      if (failure !== undefined) this.#fail(lock, failure)
+      if (failure !== undefined) this.#fail(lock, failure, add)
       else this.#deliver(lock, deliveryCount, timestamp, key, value, headers)
     }
-    unprepared.add({ lock, key, value, pass })
+    const add = (): void => unprepared.add({ lock, key, value, pass })
+    add()
   }
 
   #deliver(
     lock: MessageLock,
     deliveryCount: number,
     timestamp: number,
-    key: unknown,
-    value: unknown,
+    keyBytes: Buffer | null,
+    valueBytes: Buffer | null,
     headers: Headers,
   ): void {
     const { options, onAcknowledged, onMessage } = this.#target
+    let key: unknown = keyBytes
+    let value: unknown = valueBytes
     try {
       if (options.key !== undefined && key !== null) {
         key = deserialized(options.key, key as Buffer, this.#keyContext)
@@ -93,7 +99,9 @@ export class MessageBuilder<K, V> implements AcquiredSink {
       }
     } catch (error) {
       if (!KafkaError.is(error)) throw error
-      this.#fail(lock, error)
+      this.#fail(lock, error, () =>
+        this.#deliver(lock, deliveryCount + 1, timestamp, keyBytes, valueBytes, headers),
+      )
       return
     }
     const message = new ShareMessage(
@@ -130,11 +138,16 @@ export class MessageBuilder<K, V> implements AcquiredSink {
     )
   }
 
-  #fail(lock: MessageLock, error: KafkaError): void {
+  #fail(
+    lock: MessageLock,
+    error: KafkaError,
+    readAgain = (): void => this.#fail(lock, error),
+  ): void {
     const { offset, lastOffset } = lock
     const { topic, partition } = this.#locks.id
     const action = this.#target.options.onRecordError
-    this.#locks.acknowledge(lock, failureAcknowledgement(action, error.message))
+    if (action === 'release') this.#target.retryLater(lock, error.message, readAgain)
+    else this.#locks.acknowledge(lock, failureAcknowledgement(action, error.message))
     this.#target.onRecordError({ topic, partition, offset, lastOffset, error, action })
   }
 

@@ -72,7 +72,8 @@ export class ShareEngine<K, V> {
     // handlers.
     this.#nextTurn = new NextTurn(core.env.clock, () => this.#poll())
     const { groupId, handling } = options
-    this.slots = new HandlerSlots({ core, groupId, handling, events, onChange: this.wake })
+    const isKlamm = (): boolean => this.#fetching?.member.isKlamm === true
+    this.slots = new HandlerSlots({ core, groupId, handling, events, isKlamm, onChange: this.wake })
     this.#unprepared = needsPreparing(options) ? this.#waitingReads() : undefined
   }
 
@@ -195,6 +196,7 @@ export class ShareEngine<K, V> {
         options: this.#options,
         unprepared: this.#unprepared,
         onMessage: message => this.slots.add(message),
+        retryLater: (lock, error, readAgain) => this.slots.retryLater(lock, error, readAgain),
         onRecordError: event => {
           env.log.warn('a share consumer cannot read a record', { groupId, ...event })
           this.#events.emit('recordError', event)

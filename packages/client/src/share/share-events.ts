@@ -17,8 +17,8 @@ export interface ShareConsumerEvents<K = Buffer, V = Buffer> {
   /** The broker did not confirm the acknowledgement of a message. */
   acknowledgeError: { readonly message: ShareMessage<K, V>; readonly error: KafkaError }
   /**
-   * A handler threw an error. The message that it was handling is released, unless that message was
-   * already acknowledged, or the consumer has the option `attempts`.
+   * A handler threw an error. The message that it was handling is retried after a back-off, unless
+   * it was already acknowledged.
    */
   handlerError: { readonly message: ShareMessage<K, V>; readonly error: unknown }
   /** A deserializer could not be prepared, as in an outage of a schema registry. It is retried. */

@@ -104,7 +104,7 @@ export class ShareMessage<K = Buffer, V = Buffer> {
     return this.#acknowledge(accepted)
   }
 
-  /** Makes the message available for another delivery, unless it has reached the delivery limit. */
+  /** Has the message delivered again, on Klamm after a back-off. */
   release({ error, attempted = true }: ReleaseOptions = {}): Promise<void> {
     return this.#acknowledge(attempted ? failureAcknowledgement('release', error) : notAttempted)
   }
@@ -142,8 +142,9 @@ export class ShareMessage<K = Buffer, V = Buffer> {
     this.#abort.abort(reason)
   }
 
-  /** @private Replaces a signal that has aborted. */
-  [beginRetry](): void {
+  /** @private Replaces a signal that has aborted. `isDelivery`: the retry stands in for one. */
+  [beginRetry](isDelivery: boolean): void {
+    if (isDelivery) Object.assign(this, { deliveryCount: this.deliveryCount + 1 })
     if (this.#abort?.signal.aborted) this.#abort = undefined
   }
 

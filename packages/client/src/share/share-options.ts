@@ -22,7 +22,7 @@ export interface ShareConsumerOptions<K = Buffer, V = Buffer> extends ConsumerHa
   readonly value?: Deserializer<V> | undefined
   /**
    * How to acknowledge a corrupt batch or a record that cannot be deserialized. A released record
-   * is delivered again, up to the group's delivery limit. Default: `release`.
+   * is retried like one whose handler has thrown. Default: `release`.
    */
   readonly onRecordError?: 'release' | 'reject' | undefined
   /** Whether to renew the locks of records that are still being processed. Default: `true`. */
@@ -41,7 +41,7 @@ export interface ShareConsumerOptions<K = Buffer, V = Buffer> extends ConsumerHa
 export interface ShareRunOptions<K = Buffer, V = Buffer> {
   /**
    * Handles one message. Unless the handler acknowledges the message itself, the message is
-   * accepted when the handler returns, and released if the handler throws.
+   * accepted when the handler returns, and retried after a back-off if the handler throws.
    */
   readonly eachMessage: (message: ShareMessage<K, V>) => unknown
   /** How many handlers run at a time, whatever the number of partitions. Default: 1. */

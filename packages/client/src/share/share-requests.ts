@@ -66,13 +66,19 @@ function isRenewal({ acknowledgement }: AcknowledgedRange): boolean {
 }
 
 function batchOf(range: AcknowledgedRange, isKlamm: boolean): AcknowledgementBatch {
-  const { type, error = null, notAttempted = false } = range.acknowledgement
+  const {
+    type,
+    error = null,
+    notAttempted = false,
+    needsDeadLetter = false,
+  } = range.acknowledgement
   return {
     firstOffset: range.firstOffset,
     lastOffset: range.lastOffset,
     acknowledgeTypes: [acknowledgeTypes[type]],
     klammError: isKlamm ? error : null,
     klammNotAttempted: isKlamm && notAttempted,
+    klammNeedsDeadLetter: isKlamm && needsDeadLetter,
   }
 }
 

@@ -9,6 +9,7 @@ const batch = {
   acknowledgeTypes: [2],
   klammError: null,
   klammNotAttempted: false,
+  klammNeedsDeadLetter: false,
 }
 const acknowledge = (acknowledgement: AcknowledgementBatch) => ({
   groupId: 'g',

@@ -59,6 +59,11 @@ const acknowledgementBatch = {
    */
   klammNotAttempted: bool({ tag: 10_001 }),
   // Tag 10_002 is retired: it held a stack trace.
+  /**
+   * Klamm only: the rejection ends the records only if the group has a dead letter topic. Otherwise
+   * it counts as a release.
+   */
+  klammNeedsDeadLetter: bool({ tag: 10_003 }),
 }
 
 /**
@@ -114,7 +119,8 @@ export const ShareFetch = apiSchema({
     forgottenTopicsData: array({ topicId: uuid(), partitions: array(int32()) }),
     /**
      * Klamm only: the highest of the `suspicions` that the member can take now. With -1, it gets
-     * any record, and no `klammSuspicion` in the response.
+     * any record, and no `klammSuspicion` in the response. Any other value also shows that the
+     * member is Klamm's client, whose failed deliveries discard no record.
      */
     klammMaxSuspicion: int8({ tag: 10_000, default: -1 }),
   },

@@ -259,7 +259,7 @@ export function ack(
   more: Partial<AcknowledgementBatch> = {},
 ): AcknowledgementBatch {
   const types = [acknowledgeTypes[type]]
-  const extensions = { klammError: null, klammNotAttempted: false }
+  const extensions = { klammError: null, klammNotAttempted: false, klammNeedsDeadLetter: false }
   return { firstOffset, lastOffset, acknowledgeTypes: types, ...extensions, ...more }
 }
 

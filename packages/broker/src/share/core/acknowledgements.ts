@@ -16,6 +16,7 @@ export interface AcknowledgementBatch {
   readonly acknowledgeTypes: readonly number[]
   readonly klammError: string | null
   readonly klammNotAttempted: boolean
+  readonly klammNeedsDeadLetter: boolean
 }
 
 export interface Acknowledgement extends Span {
@@ -23,6 +24,8 @@ export interface Acknowledgement extends Span {
   readonly error: string | undefined
   /** For a release: whether the delivery is excluded from the record's delivery count. */
   readonly isNotAttempted: boolean
+  /** For a rejection: whether it counts as a release if the group has no dead letter topic. */
+  readonly needsDeadLetter?: boolean | undefined
 }
 
 export interface ShareError {
@@ -52,6 +55,7 @@ export function parseAcknowledgements(
     const message = problemOf(batch, end)
     if (message !== undefined) return { error: 'INVALID_REQUEST', message }
     const { firstOffset, acknowledgeTypes: types, klammNotAttempted: isNotAttempted } = batch
+    const { klammNeedsDeadLetter: needsDeadLetter } = batch
     const error = truncated(batch.klammError, maxErrorLength)
     end = batch.lastOffset + 1
     for (let from = 0, to = 1; from < types.length; from = to++) {
@@ -69,7 +73,14 @@ export function parseAcknowledgements(
         return { error: 'INVALID_REQUEST', message: text }
       }
       const runEnd = types.length === 1 ? end : firstOffset + to
-      runs.push({ first: firstOffset + from, end: runEnd, type, error, isNotAttempted })
+      runs.push({
+        first: firstOffset + from,
+        end: runEnd,
+        type,
+        error,
+        isNotAttempted,
+        needsDeadLetter,
+      })
     }
   }
   return runs

@@ -25,6 +25,8 @@ export interface RecordRange extends Span {
   readonly deliveryCount: number
   /** The holder of the lock, while the state is `acquired`. */
   readonly member: string | undefined
+  /** Whether that member is Klamm's client. */
+  readonly isKlamm: boolean
   /** Monotonic time at which the lock expires or the back-off ends; `never` if there is neither. */
   readonly dueMs: number
   /**
@@ -58,6 +60,7 @@ export function recordRange(span: Span, state: RangeState, details: Details = {}
     state,
     deliveryCount: details.deliveryCount ?? 0,
     member: details.member,
+    isKlamm: details.isKlamm ?? false,
     dueMs: details.dueMs ?? never,
     storage: details.storage ?? 'stored',
     failure: details.failure,
@@ -171,6 +174,7 @@ function isAlike(a: RecordRange, b: RecordRange): boolean {
     a.state === b.state &&
     a.deliveryCount === b.deliveryCount &&
     a.member === b.member &&
+    a.isKlamm === b.isKlamm &&
     a.dueMs === b.dueMs &&
     a.storage === b.storage &&
     a.failure === b.failure &&

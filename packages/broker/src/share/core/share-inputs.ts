@@ -72,6 +72,8 @@ export interface ShareInputs {
   readonly rules: ShareRules
   /** Whether the topic is a job queue of this group (`klamm.queue.group`). */
   readonly isQueue: boolean
+  /** Whether the decision is about a fetch of Klamm's client. */
+  readonly isForKlamm?: boolean | undefined
   /** The current monotonic time. */
   readonly nowMs: number
   readonly random: Random

@@ -152,7 +152,7 @@ export class SharePartitionState {
 
   /** Locks records for `member`. The caller must deliver every locked record to that member. */
   acquire(member: string, limits: AcquireLimits, inputs: ShareInputs): Acquisition {
-    const { rules, nowMs } = inputs
+    const { rules, nowMs, isForKlamm: isKlamm = false } = inputs
     const plan = this.#plan(limits, inputs, member)
     this.#ranges.append(recordRange({ first: this.#endOffset, end: plan.endOffset }, 'available'))
     this.#endOffset = plan.endOffset
@@ -176,7 +176,8 @@ export class SharePartitionState {
         if (joins) acquired.pop()
         const firstOffset = joins ? last.firstOffset : range.first
         acquired.push({ firstOffset, lastOffset: range.end - 1, deliveryCount, suspicion })
-        return [recordRange(range, 'acquired', { deliveryCount, member, dueMs, suspicion })]
+        const lock = { deliveryCount, member, isKlamm, dueMs, suspicion }
+        return [recordRange(range, 'acquired', lock)]
       })
     }
     this.#events.delivered += plan.recordCount
@@ -199,12 +200,14 @@ export class SharePartitionState {
     }
     const fail = this.#failureHandler(inputs)
     for (const acknowledgement of acknowledgements) {
-      const { type, isNotAttempted } = acknowledgement
+      const { type, isNotAttempted, needsDeadLetter = false } = acknowledgement
+      const isKept = needsDeadLetter && inputs.rules.deadLetterTopic === undefined
       this.#ranges.update(acknowledgement, range => {
-        const { deliveryCount, suspicion } = range
+        const { deliveryCount, isKlamm, suspicion } = range
         if (type === 'renew') {
           const dueMs = inputs.nowMs + inputs.rules.lockDurationMs
-          return [recordRange(range, 'acquired', { deliveryCount, member, dueMs, suspicion })]
+          const lock = { deliveryCount, member, isKlamm, dueMs, suspicion }
+          return [recordRange(range, 'acquired', lock)]
         }
         if (type === 'release' && isNotAttempted) {
           // No write is needed. Acquisitions are never persisted, so the share coordinator still
@@ -213,7 +216,7 @@ export class SharePartitionState {
           return [recordRange(range, 'available', { ...details, suspicion })]
         }
         if (type === 'release') return fail(range, 'released', acknowledgement)
-        if (type === 'reject') return fail(range, 'rejected', acknowledgement)
+        if (type === 'reject') return fail(range, isKept ? 'released' : 'rejected', acknowledgement)
         if (type === 'accept') this.#events.accepted += sizeOf(range)
         return [this.#finished(range)]
       })
@@ -342,8 +345,8 @@ export class SharePartitionState {
     }
     let backingOff: number | undefined
     return (range: RecordRange, failure: Failure, why: Acknowledgement | undefined) => {
-      const { deliveryCount, suspicion } = range
-      const delivery = { deliveryCount, failure, error: why?.error, suspicion, isOnlyOne }
+      const { deliveryCount, isKlamm, suspicion } = range
+      const delivery = { deliveryCount, isKlamm, failure, error: why?.error, suspicion, isOnlyOne }
       const result: RecordRange[] = []
       backingOff ??= this.#ranges.count(isBackingOff)
       for (let offset = range.first; offset < range.end; offset++) {

@@ -9,6 +9,8 @@ export interface Acknowledgement {
   readonly error?: string | undefined
   /** True if the record was released before processing began. Sent only to Klamm brokers. */
   readonly notAttempted?: boolean | undefined
+  /** True if a rejection must not discard the record. Sent only to Klamm brokers. */
+  readonly needsDeadLetter?: boolean | undefined
 }
 
 export const notAttempted: Acknowledgement = { type: 'release', notAttempted: true }
@@ -32,6 +34,8 @@ export class Acquisition<M> {
   /** The last offset that the lock covers, inclusive. */
   readonly lastOffset: number
   message: M | undefined
+  /** As the broker has reported it. */
+  deliveryCount = 1
   /** One of the `suspicions`. */
   suspicion = 0
   /**

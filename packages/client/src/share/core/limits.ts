@@ -60,3 +60,6 @@ export const aloneDelayMs = 250
  * them might crash the process too, but a job that takes hours must not stop its queue.
  */
 export const aloneHoldMs = 30_000
+
+/** How long an Apache Kafka cluster's answer about a group's dead letter topic is used, in ms. */
+export const deadLetterLookupMs = 30_000

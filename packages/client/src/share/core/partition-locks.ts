@@ -261,5 +261,10 @@ function isDecisionInFlight({ sent }: Acquisition<unknown>): boolean {
 }
 
 function isSame(a: Acknowledgement, b: Acknowledgement): boolean {
-  return a.type === b.type && a.error === b.error && a.notAttempted === b.notAttempted
+  return (
+    a.type === b.type &&
+    a.error === b.error &&
+    a.notAttempted === b.notAttempted &&
+    a.needsDeadLetter === b.needsDeadLetter
+  )
 }
