@@ -5,11 +5,12 @@ import { runFailingRecords } from './failing-records.ts'
 describe.each(seeds(1))('seed %i', seed => {
   test.each(['outage', 'throws', 'releases', 'unreadable', 'kills', 'freezes'] as const)(
     'every record is processed after the trouble %s',
-    trouble => runFailingRecords(seed, { trouble }),
+    async trouble => void (await runFailingRecords(seed, { trouble })),
   )
 
-  test.each(['outage', 'unreadable'] as const)('also on Apache Kafka: %s', trouble =>
-    runFailingRecords(seed, { trouble, onApacheKafka: true }),
+  test.each(['outage', 'unreadable'] as const)(
+    'also on Apache Kafka: %s',
+    async trouble => void (await runFailingRecords(seed, { trouble, onApacheKafka: true })),
   )
 
   test('a record that kills its process is the only dead letter', () =>

@@ -1,5 +1,5 @@
-// Finds out whether a share group on Apache Kafka has a dead letter topic. Without one, Kafka discards
-// a record that is released too often, so the consumer must retry the record itself.
+// Finds out whether a share group on Apache Kafka has a dead letter topic. Without one, Kafka
+// discards a record that is released too often, so the consumer must retry the record itself.
 
 import { describeConfigs } from '../admin/configs.ts'
 import type { ClientCore } from '../core.ts'

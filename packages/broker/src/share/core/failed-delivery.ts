@@ -1,8 +1,9 @@
 // Decides what happens to a record whose delivery failed: it is redelivered immediately or after a
 // back-off, written to the dead letter topic (KIP-1191), or discarded.
 //
-// Other clients get Kafka's rules. If the member is Klamm's client, only a rejection or a dead letter
-// ends the record (invariant SHR-8). See docs/internals/design/share-groups.md#failed-records.
+// Other clients get Kafka's rules. If the member is Klamm's client, only a rejection or a dead
+// letter ends the record (invariant SHR-8). See
+// docs/internals/design/share-groups.md#failed-records.
 
 import { type Suspicion, suspicions } from '@klamm/protocol/suspicion'
 import type { BackoffConfig } from '../../config/share-group-config.ts'

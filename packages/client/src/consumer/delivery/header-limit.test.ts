@@ -94,6 +94,7 @@ test('a share consumer decodes only short lists of headers in advance', () => {
       options: resolveShareOptions({ groupId: 'g', topics: ['t'] }),
       onMessage: ({ headers }) => seen.push(summary(headers)),
       onRecordError: ({ error }) => seen.push(error),
+      retryLater: () => {},
       onAcknowledged: () => {},
     },
     new PartitionLocks({ topic: 't', topicId: zeroUuid, partition: 0 }, () => {}),
