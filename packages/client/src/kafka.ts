@@ -9,7 +9,7 @@ import { Consumer, closeWithoutCaller } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-options.ts'
 import { type ClientCore, openCore } from './core.ts'
 import { loggerOf } from './default-env.ts'
-import { warnOfIgnored } from './ignored-options.ts'
+import { checkOptions } from './option-checks.ts'
 import { type KafkaOptions, resolveOptions } from './options.ts'
 import { Pipeline, type PipelineOptions, pipelineOptionsOf } from './pipeline/pipeline.ts'
 import type { RawData } from './producer/messages.ts'
@@ -51,10 +51,10 @@ export class Kafka {
    * after that, creating a client throws ERR_CLOSED.
    */
   constructor(options: KafkaOptions, owner?: ClientOwner) {
+    checkOptions('new Kafka', options)
     resolveOptions(options)
-    const log = loggerOf(options)
-    warnOfIgnored(log, 'new Kafka', options)
-    warnOfIgnored(log, 'retry', options.retry)
+    // Throws for an invalid logger.
+    loggerOf(options)
     this.#options = options
     this.#owner = owner
   }
@@ -64,6 +64,7 @@ export class Kafka {
    * option is invalid.
    */
   producer<K = RawData, V = RawData>(options: ProducerOptions<K, V> = {}): Producer<K, V> {
+    checkOptions('kafka.producer', options)
     return this.#producerOn(this.#openCore(), options)
   }
 
@@ -72,11 +73,10 @@ export class Kafka {
    * option is invalid.
    */
   consumer<K = Buffer, V = Buffer>(options: ConsumerOptions<K, V>): Consumer<K, V> {
+    checkOptions('kafka.consumer', options)
     const core = this.#openCore()
     const consumer = new Consumer(core, options)
     this.#setTopicRefresh(core)
-    warnOfIgnored(core.env.log, 'kafka.consumer', options)
-    warnOfIgnored(core.env.log, 'restart', options.restart)
     const close = (timeoutMs: number) => consumer[closeWithoutCaller](timeoutMs)
     this.#owner?.adopt(ownedClient(core, { isConsumer: true, close }))
     return consumer
@@ -89,7 +89,6 @@ export class Kafka {
   shareConsumer<K = Buffer, V = Buffer>(options: ShareConsumerOptions<K, V>): ShareConsumer<K, V> {
     const core = this.#openCore()
     const consumer = new ShareConsumer(core, options)
-    warnOfIgnored(core.env.log, 'kafka.shareConsumer', options)
     const close = (timeoutMs: number) => consumer.close({ timeoutMs })
     const closeOverrunMs = minBrokerCloseMs
     this.#owner?.adopt(ownedClient(core, { isConsumer: true, close, closeOverrunMs }))
@@ -103,9 +102,10 @@ export class Kafka {
   pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>(
     options: PipelineOptions<K, V, OutK, OutV>,
   ): Pipeline<K, V, OutK, OutV> {
+    checkOptions('kafka.pipeline', options)
     const core = this.#openCore()
     const { consumer, producer } = pipelineOptionsOf(options, core)
-    warnOfIgnored(core.env.log, 'kafka.pipeline', options)
+    checkOptions('kafka.producer', producer)
     const input = this.consumer(consumer)
     return new Pipeline(
       core,
@@ -176,6 +176,7 @@ export class Kafka {
 
   /** The names of the cluster's job queues, sorted. */
   async listQueues(options?: AdminCallOptions): Promise<string[]> {
+    checkOptions('kafka.listQueues', options)
     await using core = this.core()
     return await listQueues(core, options)
   }
@@ -210,7 +211,6 @@ export class Kafka {
   #producerOn<K, V>(core: ClientCore, options: ProducerOptions<K, V>): Producer<K, V> {
     const producer = new Producer(core, options)
     this.#setTopicRefresh(core)
-    warnOfIgnored(core.env.log, 'kafka.producer', options)
     // A transactional producer also writes the jobs of `add(…, { transaction })`.
     if (options.transactionalId === undefined && options.allowQueueTopics !== true) {
       core.metadata.onTopicLoaded = watchPlainTopics(core, 'producer')

@@ -2,7 +2,7 @@
 
 import { type Clock, silentLogger } from '@klamm/base/env'
 import { expect, test, vi } from 'vitest'
-import { Kafka } from './kafka.ts'
+import { loggerOf } from './default-env.ts'
 import { LastingProblem } from './lasting-problem.ts'
 
 /** Calls `step` for each second, and returns the seconds at which a line was logged. */
@@ -31,8 +31,7 @@ test('short failures, and failures that are far apart, are not logged', () => {
 
 test('a client without a logger warns on standard error, unless it is silent', () => {
   using write = vi.spyOn(console, 'error').mockImplementation(() => {})
-  const options = { brokers: 'unused', requestTimeout: 1 }
-  new Kafka({ ...options, logger: 'silent' })
-  new Kafka(options)
-  expect(write.mock.calls).toEqual([['%s', expect.stringContaining('use requestTimeoutMs')]])
+  loggerOf({ brokers: 'unused', logger: 'silent' }).warn('unheard')
+  loggerOf({ brokers: 'unused' }).warn('heard')
+  expect(write.mock.calls).toEqual([['%s', expect.stringContaining('"heard"')]])
 })

@@ -1,7 +1,24 @@
 // The checks that the options of all clients are made of. Each throws ERR_INVALID_ARGUMENT with the
 // option's name, its rule and the value received, so none of them is for a secret.
 
+import { type Call, type Listed, unknownOptionOf } from '@klamm/base/options'
 import { invalid, type KafkaError } from './errors.ts'
+
+/** Throws for an option that `call` does not have. */
+export function checkOptions<C extends Call, Options extends object>(
+  call: C,
+  options: Listed<C, Options> | undefined,
+  last?: object,
+): void {
+  const problem = unknownOptionOf(call, options, last)
+  if (problem !== undefined) throw invalid(problem)
+}
+
+/** `checkOptions` for a method that returns a promise, but is not `async`. */
+export function refusal(call: Call, first: unknown, last?: unknown): Promise<never> | undefined {
+  const problem = unknownOptionOf(call, first, last)
+  return problem === undefined ? undefined : Promise.reject(invalid(problem))
+}
 
 export function mustBe(name: string, rule: string, value: unknown): KafkaError {
   return invalid(`${name} must be ${rule}, got ${formatValue(value)}`)

@@ -5,6 +5,7 @@ import {
   type Address,
   type Clock,
   ConfigError,
+  checkOptions,
   type Logger,
   type Network,
   type StorageEngine,
@@ -224,6 +225,7 @@ export class Cluster implements AsyncDisposable {
 
   /** All brokers' metrics in Prometheus' text format. Level `topic` omits per-partition series. */
   async metrics(options?: { readonly level?: 'partition' | 'topic' }): Promise<string> {
+    checkOptions('cluster.metrics', options)
     const { scrapeText } = await import('@klamm/node/metrics/exposition')
     return scrapeText(await this.#states(), options?.level)
   }
@@ -364,7 +366,9 @@ export class Cluster implements AsyncDisposable {
    * Adds a broker, by default in the zone with the fewest brokers. Resolves with the new broker's
    * id once partitions have been rebalanced onto it.
    */
-  async addBroker({ zone }: { readonly zone?: string } = {}): Promise<number> {
+  async addBroker(given: { readonly zone?: string } = {}): Promise<number> {
+    checkOptions('cluster.addBroker', given)
+    const { zone } = given
     this.#assertOpen('add a broker')
     if (zone !== undefined) checkText('zone', zone)
     const options = await this.#members.add(zone)
@@ -423,6 +427,7 @@ export class Cluster implements AsyncDisposable {
    * from inside a consumer's handler.
    */
   async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    checkOptions('cluster.close', options)
     const { timeoutMs } = options
     if (timeoutMs !== undefined && timeoutMs !== 0) checkPositive('timeoutMs', timeoutMs)
     for (const node of this.#nodes.values()) if (this.#paused.delete(node)) node.resume()

@@ -3,6 +3,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
+import { unknownOptionText } from '@klamm/base/options'
 import { type ListenerPlan, type OptionalTuning, tuningOf } from '@klamm/broker/config'
 import { levelOf } from '@klamm/node/config/application-logger'
 import { type BackupOptions, backupOption } from '@klamm/node/config/backup-option'
@@ -258,7 +259,10 @@ function zoneNames(count: number): string[] {
 }
 
 function describeIssues(error: z.ZodError): string {
-  return error.issues
-    .map(({ path, message }) => `${path.length === 0 ? 'spec' : path.join('.')}: ${message}`)
-    .join('; ')
+  const describe = (issue: z.core.$ZodIssue): string => {
+    if (issue.path.length > 0) return `${issue.path.join('.')}: ${issue.message}`
+    if (issue.code !== 'unrecognized_keys') return `spec: ${issue.message}`
+    return unknownOptionText('a cluster', issue.keys[0] ?? '', Object.keys(specSchema.shape))
+  }
+  return error.issues.map(describe).join('; ')
 }

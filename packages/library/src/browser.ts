@@ -43,6 +43,9 @@ interface StreamEvent {
   readonly data: string
 }
 
+/** This file imports nothing, so it has its own list. */
+const optionNames = ['onChange', 'onReconnect', 'headers', 'fetch', 'signal']
+
 const [minDelayMs, maxDelayMs] = [500, 5_000]
 /** Three heartbeats of the server. A connection that is silent for this long is broken. */
 const silenceMs = 45_000
@@ -56,6 +59,13 @@ export async function readOutput<Value = unknown>(
   url: string | URL,
   options: ReadOutputOptions<Value> = {},
 ): Promise<ReadOutputResult<Value>> {
+  const unknown = Object.entries(options).find(
+    ([name, value]) => value !== undefined && !optionNames.includes(name),
+  )
+  if (unknown !== undefined) {
+    const known = `the options are ${optionNames.join(', ')}`
+    throw new TypeError(`${unknown[0]} is not an option of readOutput; ${known}`)
+  }
   const { onChange, onReconnect, signal } = options
   // `fetch` reports a malformed URL or header like a network error, which would be retried.
   if (options.fetch === undefined) new Request(url)

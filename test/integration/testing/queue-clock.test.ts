@@ -215,7 +215,7 @@ describe('advance', () => {
     await expect(advance('soon')).rejects.toThrow('7d, got soon')
     await expect(advance(1e18)).rejects.toThrow('after the year 9999')
     await expect(advance(1, { waitMs: -1 })).rejects.toThrow('waitMs must be')
-    await expect(advance(1, { waitms: 1 } as never)).rejects.toThrow("did you mean 'waitMs'")
+    await expect(advance(1, { waitms: 1 } as never)).rejects.toThrow('did you mean waitMs?')
   })
 })
 

@@ -1,5 +1,6 @@
-// What a client logs about the options of single calls, and about a transaction that blocks it.
+// What a client says about the options of single calls, and about a transaction that blocks it.
 
+import { Kafka, type Message, type ProducerMessage } from '@klamm/client'
 import { SimLogger } from '@klamm/sim'
 import { expect, test, vi } from 'vitest'
 import { onStore } from '../queue/world.ts'
@@ -7,28 +8,53 @@ import { onStore } from '../queue/world.ts'
 const record = { topic: 't', messages: [{ value: 'v' }] }
 
 test(
-  'ignored options of admin calls are logged, and those of sends once',
+  'a call with an unknown option does nothing, and the error says where the option belongs',
   onStore(async kafka => {
-    using warn = vi.spyOn(SimLogger.prototype, 'warn')
     const [admin, producer] = [kafka.admin(), kafka.producer()]
-    await admin.createTopics({ topics: [{ topic: 't', ...{ partitions: 6 } }] })
-    await admin.resetOffsets({ groupId: 'g', topic: 't', to: 'latest', ...{ dryrun: true } })
-    for (const timeout of [undefined, 1, 2]) await producer.send({ ...record, ...{ timeout } })
-    await producer.send(record, { signal: undefined, ...{ acks: 0 } })
-    await producer.sendBatch({ topicMessages: [record], ...{ lingerMs: 1 } })
-    await kafka
-      .producer({ transactionalId: 'x' })
-      .transaction(tx => tx.send({ ...record, ...{ key: 'k' } }))
-    expect(warn.mock.calls.map(([text]) => text)).toEqual(
-      [
-        /^partitions .* numPartitions/,
-        /^dryrun .* dryRun/,
-        /^timeout is not an option of send,/,
-        /^acks .* it has signal$/,
-        /^lingerMs is not an option of sendBatch,/,
-        /^key .* it has topic, messages/,
-      ].map(line => expect.stringMatching(line)),
-    )
+    const consumer = kafka.consumer({ groupId: 'g', topics: ['t'] })
+    await admin.createTopics({ topics: [{ topic: 't', numPartitions: 1 }] })
+    const any = (options: object) => options as never
+    const calls = {
+      'validateOnly is not an option of admin.deleteTopics; the options are topics': () =>
+        admin.deleteTopics(any({ topics: ['t'], validateOnly: true })),
+      'validateOnly is not an option of admin.createTopics; pass it in the first argument': () =>
+        admin.createTopics({ topics: [{ topic: 'u' }] }, any({ validateOnly: true })),
+      'partitions is not an option of topics of admin.createTopics; did you mean numPartitions?':
+        () => admin.createTopics({ topics: [any({ topic: 'u', partitions: 6 })] }),
+      'did you mean principal?': () => admin.deleteAcls([{}, any({ principle: 'User:al' })]),
+      'did you mean timeoutMs?': () => admin.listTopics(any({ timeout: 1 })),
+      'autoCommit is not an option of consumer.run; pass it to kafka.consumer': () =>
+        consumer.run(any({ eachMessage() {}, autoCommit: false })),
+      'lingerMs is not an option of producer.sendBatch; pass it to kafka.producer': () =>
+        producer.sendBatch(any({ topicMessages: [record], lingerMs: 1 })),
+      'header is not an option of a message; did you mean headers?': () =>
+        producer.send({ topic: 't', messages: [any({ value: 'v', header: {} })] }),
+      'retries is not an option of retry of new Kafka; the options are initialMs, maxMs':
+        async () => new Kafka({ brokers: 'unused', retry: any({ retries: 1 }) }),
+    }
+    for (const [text, call] of Object.entries(calls)) await expect(call()).rejects.toThrow(text)
+    expect(await admin.listTopics()).toEqual(['t'])
+    expect(await admin.fetchTopicOffsets('t')).toMatchObject([{ high: 0 }])
+  }),
+)
+
+test(
+  'an undefined option, the fields of a handler and a consumed message are no mistakes',
+  onStore(async kafka => {
+    await kafka.admin().createTopics({ topics: [{ topic: 't', numPartitions: 1 }] })
+    const producer = kafka.producer()
+    await producer.send({ ...record, ...{ timeout: undefined } })
+    class Forwarder {
+      readonly done = Promise.withResolvers<unknown>()
+      readonly eachMessage = (message: Message) => {
+        if (message.offset > 0) return
+        const send = (first: ProducerMessage) => producer.send({ topic: 't', messages: [first] })
+        this.done.resolve(Promise.all([send(message), send({ ...message })]))
+      }
+    }
+    const handler = new Forwarder()
+    void kafka.consumer({ topics: ['t'], partitions: 'all', fromBeginning: true }).run(handler)
+    expect(await handler.done.promise).toMatchObject([[{ offset: 1 }], [{ offset: 2 }]])
   }),
 )
 

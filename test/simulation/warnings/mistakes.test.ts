@@ -73,21 +73,10 @@ test.each([false, true])('every dead letter is counted, with an early close: %s'
 )
 
 test(
-  'an ignored option is logged with its right place or name',
+  'a deadLetterTopic that nothing is sent to is logged',
   scene(1, async (kafka, after) => {
-    const consumer = kafka.consumer({ ...member, deadLetterTopic: 'd', ...{ sessionTimeout: 1 } })
-    await consumer.subscribe({ topics: ['t'], ...{ fromBeginning: true } })
-    void consumer.run({ eachMessage, ...{ autoCommit: false, other: undefined } })
-    kafka.producer({ acks: -1, ...{ retries: 3 } })
-    expect(await after(0)).toEqual(
-      [
-        /^deadLetterTopic is ignored/,
-        /^sessionTimeout .* use sessionTimeoutMs$/,
-        /pass fromBeginning to kafka.consumer$/,
-        /^autoCommit is not an option of consumer.run, .* pass autoCommit to kafka.consumer$/,
-        /^retries .* it has key, value/,
-      ].map(line => expect.stringMatching(line)),
-    )
+    kafka.consumer({ ...member, deadLetterTopic: 'd' })
+    expect(await after(0)).toEqual([expect.stringMatching(/^deadLetterTopic is ignored/)])
   }),
 )
 

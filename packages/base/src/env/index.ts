@@ -3,6 +3,7 @@
 
 export { hostProblem } from '../host.ts'
 export { addressText } from './address.ts'
+export { checkOptions } from './check-options.ts'
 export type { Clock, Timer } from './clock.ts'
 export { Deadline } from './deadline.ts'
 export type { Env } from './env.ts'

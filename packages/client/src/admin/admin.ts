@@ -3,7 +3,7 @@
 
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
-import { warnOfIgnored } from '../ignored-options.ts'
+import { checkOptions, refusal } from '../option-checks.ts'
 import * as acls from './acls.ts'
 import { type BackupDescription, backUpNow, describeBackup } from './backup.ts'
 import * as cluster from './cluster.ts'
@@ -101,12 +101,14 @@ export class Admin implements AsyncDisposable {
    * until the timeout; with `failFast` it tries each bootstrap server once.
    */
   async connect(options: AdminCallOptions & { readonly failFast?: boolean } = {}): Promise<void> {
+    checkOptions('admin.connect', options)
     if (options.failFast === true) await cluster.describeClusterOnce(this.#core, options)
-    else await this.describeCluster(options)
+    else await cluster.describeCluster(this.#core, options)
   }
 
   /** Closes all connections immediately. Calls in progress reject with ERR_CLOSED. */
-  async close(_options: CloseOptions = {}): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
+    checkOptions('admin.close', options)
     await this.#close()
   }
 
@@ -118,11 +120,12 @@ export class Admin implements AsyncDisposable {
 
   /** Lists topic names, sorted. For clusters with very many topics, use `topics`. */
   listTopics(options?: ListTopicsOptions): Promise<string[]> {
-    return listTopics(this.#core, options)
+    return refusal('admin.listTopics', options) ?? listTopics(this.#core, options)
   }
 
   /** Iterates over all topics and their partitions in name order, fetching one page at a time. */
   topics(options?: PagesOptions): AsyncIterable<TopicDescription> {
+    checkOptions('admin.topics', options)
     return { [Symbol.asyncIterator]: () => eachTopic(this.#core, options) }
   }
 
@@ -131,7 +134,7 @@ export class Admin implements AsyncDisposable {
     topics: readonly string[],
     options?: O,
   ): Promise<Results<O, string, TopicDescription>> {
-    return describeTopics(this.#core, topics, options)
+    return refusal('admin.describeTopics', options) ?? describeTopics(this.#core, topics, options)
   }
 
   /**
@@ -141,12 +144,9 @@ export class Admin implements AsyncDisposable {
     request: CreateTopicsRequest,
     options?: O,
   ): Promise<Results<O, string, CreatedTopic>> {
-    warnOfIgnored(this.#core.env.log, 'admin.createTopics', request)
-    const topics: CreateTopicsRequest['topics'] = Array.isArray(request?.topics)
-      ? request.topics
-      : []
-    for (const topic of topics) warnOfIgnored(this.#core.env.log, 'a new topic', topic)
-    return createTopics(this.#core, request, options)
+    return (
+      refusal('admin.createTopics', request, options) ?? createTopics(this.#core, request, options)
+    )
   }
 
   /** Deletes topics with their records, and resolves with their names. */
@@ -154,7 +154,9 @@ export class Admin implements AsyncDisposable {
     request: DeleteTopicsRequest,
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return deleteTopics(this.#core, request, options)
+    return (
+      refusal('admin.deleteTopics', request, options) ?? deleteTopics(this.#core, request, options)
+    )
   }
 
   /** Adds partitions to topics, and resolves with the names of those topics. */
@@ -162,8 +164,10 @@ export class Admin implements AsyncDisposable {
     request: CreatePartitionsRequest,
     options?: O,
   ): Promise<Results<O, string, string>> {
-    warnOfIgnored(this.#core.env.log, 'admin.createPartitions', request)
-    return createPartitions(this.#core, request, options)
+    return (
+      refusal('admin.createPartitions', request, options) ??
+      createPartitions(this.#core, request, options)
+    )
   }
 
   /** Deletes the records below an offset in each of the given partitions. */
@@ -171,7 +175,10 @@ export class Admin implements AsyncDisposable {
     request: DeleteTopicRecordsRequest,
     options?: O,
   ): Promise<Results<O, TopicPartition & RecordsToDelete, DeletedRecords>> {
-    return deleteTopicRecords(this.#core, request, options)
+    return (
+      refusal('admin.deleteTopicRecords', request, options) ??
+      deleteTopicRecords(this.#core, request, options)
+    )
   }
 
   /** Lists the idempotent and transactional producers that each partition knows. */
@@ -179,7 +186,10 @@ export class Admin implements AsyncDisposable {
     partitions: readonly TopicPartition[],
     options?: O,
   ): Promise<Results<O, TopicPartition, PartitionProducers>> {
-    return describeProducers(this.#core, partitions, options)
+    return (
+      refusal('admin.describeProducers', options) ??
+      describeProducers(this.#core, partitions, options)
+    )
   }
 
   // Topic offsets
@@ -189,7 +199,10 @@ export class Admin implements AsyncDisposable {
     topic: string,
     options?: AdminCallOptions & topicOffsets.OffsetOptions,
   ): Promise<topicOffsets.PartitionOffsets[]> {
-    return topicOffsets.fetchTopicOffsets(this.#core, topic, options)
+    return (
+      refusal('admin.fetchTopicOffsets', options) ??
+      topicOffsets.fetchTopicOffsets(this.#core, topic, options)
+    )
   }
 
   /**
@@ -201,7 +214,10 @@ export class Admin implements AsyncDisposable {
     timestamp: number,
     options?: AdminCallOptions & topicOffsets.OffsetOptions,
   ): Promise<topicOffsets.PartitionOffsetAtTime[]> {
-    return topicOffsets.fetchTopicOffsetsByTimestamp(this.#core, topic, timestamp, options)
+    return (
+      refusal('admin.fetchTopicOffsetsByTimestamp', options) ??
+      topicOffsets.fetchTopicOffsetsByTimestamp(this.#core, topic, timestamp, options)
+    )
   }
 
   /** Looks up one offset for each query: the earliest, the latest, or the offset at a timestamp. */
@@ -209,21 +225,24 @@ export class Admin implements AsyncDisposable {
     queries: readonly topicOffsets.OffsetQuery[],
     options?: O,
   ): Promise<Results<O, topicOffsets.OffsetQuery, topicOffsets.FoundOffset>> {
-    return topicOffsets.listOffsets(this.#core, queries, options)
+    return (
+      refusal('admin.listOffsets', options) ??
+      topicOffsets.listOffsets(this.#core, queries, options)
+    )
   }
 
   // Groups and their offsets
 
   /** Lists all groups, sorted by id. Rejects if any broker fails. */
   listGroups(options?: Omit<ListGroupsOptions, 'failures'>): Promise<GroupOverview[]> {
-    return listGroups(this.#core, options)
+    return refusal('admin.listGroups', options) ?? listGroups(this.#core, options)
   }
 
   /** Lists the groups that each broker coordinates, ordered by broker id. */
   listGroupsByBroker<O extends ListGroupsOptions = ListGroupsOptions>(
     options?: O,
   ): Promise<Results<O, number, readonly GroupOverview[]>> {
-    return listGroupsByBroker(this.#core, options)
+    return refusal('admin.listGroupsByBroker', options) ?? listGroupsByBroker(this.#core, options)
   }
 
   /** Describes consumer groups, with their members and assignments. */
@@ -231,7 +250,7 @@ export class Admin implements AsyncDisposable {
     groupIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, GroupDescription>> {
-    return describeGroups(this.#core, groupIds, options)
+    return refusal('admin.describeGroups', options) ?? describeGroups(this.#core, groupIds, options)
   }
 
   /** Removes members, typically static ones, from a group before their session times out. */
@@ -239,7 +258,10 @@ export class Admin implements AsyncDisposable {
     request: RemoveMembersRequest,
     options?: O,
   ): Promise<Results<O, MemberToRemove, MemberToRemove>> {
-    return removeMembers(this.#core, request, options)
+    return (
+      refusal('admin.removeMembers', request, options) ??
+      removeMembers(this.#core, request, options)
+    )
   }
 
   /** @private For fault injection. */
@@ -252,7 +274,7 @@ export class Admin implements AsyncDisposable {
     groupIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return deleteGroups(this.#core, groupIds, options)
+    return refusal('admin.deleteGroups', options) ?? deleteGroups(this.#core, groupIds, options)
   }
 
   /** Returns a group's committed offsets. Each is the offset of the next record to read. */
@@ -260,7 +282,10 @@ export class Admin implements AsyncDisposable {
     query: groupOffsets.FetchOffsetsQuery,
     options?: AdminCallOptions,
   ): Promise<groupOffsets.GroupTopicOffsets[]> {
-    return groupOffsets.fetchOffsets(this.#core, query, options)
+    return (
+      refusal('admin.fetchOffsets', query, options) ??
+      groupOffsets.fetchOffsets(this.#core, query, options)
+    )
   }
 
   /** Sets a group's committed offsets. The group must have no members. */
@@ -268,7 +293,10 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.SetOffsetsRequest,
     options?: O,
   ): Promise<Results<O, groupOffsets.OffsetToSet, groupOffsets.OffsetToSet>> {
-    return groupOffsets.setOffsets(this.#core, request, options)
+    return (
+      refusal('admin.setOffsets', request, options) ??
+      groupOffsets.setOffsets(this.#core, request, options)
+    )
   }
 
   /**
@@ -279,8 +307,10 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.ResetOffsetsRequest,
     options?: AdminCallOptions,
   ): Promise<groupOffsets.OffsetToSet[]> {
-    warnOfIgnored(this.#core.env.log, 'an offset reset', request)
-    return groupOffsets.resetOffsets(this.#core, request, options)
+    return (
+      refusal('admin.resetOffsets', request, options) ??
+      groupOffsets.resetOffsets(this.#core, request, options)
+    )
   }
 
   /** Deletes a group's committed offsets. No member may be subscribed to the topics. */
@@ -288,7 +318,10 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.DeleteOffsetsRequest,
     options?: O,
   ): Promise<Results<O, TopicPartition, TopicPartition>> {
-    return groupOffsets.deleteOffsets(this.#core, request, options)
+    return (
+      refusal('admin.deleteOffsets', request, options) ??
+      groupOffsets.deleteOffsets(this.#core, request, options)
+    )
   }
 
   // Share groups; `listGroups` and `deleteGroups` apply to them too
@@ -301,7 +334,10 @@ export class Admin implements AsyncDisposable {
     groupIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, ShareGroupDescription>> {
-    return describeShareGroups(this.#core, groupIds, options)
+    return (
+      refusal('admin.describeShareGroups', options) ??
+      describeShareGroups(this.#core, groupIds, options)
+    )
   }
 
   /** Returns a share group's start offset and lag in each partition. */
@@ -309,7 +345,10 @@ export class Admin implements AsyncDisposable {
     query: shareOffsets.FetchShareOffsetsQuery,
     options?: AdminCallOptions,
   ): Promise<shareOffsets.ShareTopicOffsets[]> {
-    return shareOffsets.fetchShareOffsets(this.#core, query, options)
+    return (
+      refusal('admin.fetchShareOffsets', query, options) ??
+      shareOffsets.fetchShareOffsets(this.#core, query, options)
+    )
   }
 
   /**
@@ -320,7 +359,10 @@ export class Admin implements AsyncDisposable {
     request: shareOffsets.SetShareOffsetsRequest,
     options?: O,
   ): Promise<Results<O, shareOffsets.ShareOffsetToSet, shareOffsets.ShareOffsetToSet>> {
-    return shareOffsets.setShareOffsets(this.#core, request, options)
+    return (
+      refusal('admin.setShareOffsets', request, options) ??
+      shareOffsets.setShareOffsets(this.#core, request, options)
+    )
   }
 
   /** Like `resetOffsets`, for the start offsets of a share group. */
@@ -328,8 +370,10 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.ResetOffsetsRequest,
     options?: AdminCallOptions,
   ): Promise<shareOffsets.ShareOffsetToSet[]> {
-    warnOfIgnored(this.#core.env.log, 'an offset reset', request)
-    return shareOffsets.resetShareOffsets(this.#core, request, options)
+    return (
+      refusal('admin.resetShareOffsets', request, options) ??
+      shareOffsets.resetShareOffsets(this.#core, request, options)
+    )
   }
 
   /** Deletes a share group's state in these topics. The group must have no members. */
@@ -337,7 +381,10 @@ export class Admin implements AsyncDisposable {
     request: shareOffsets.DeleteShareOffsetsRequest,
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return shareOffsets.deleteShareOffsets(this.#core, request, options)
+    return (
+      refusal('admin.deleteShareOffsets', request, options) ??
+      shareOffsets.deleteShareOffsets(this.#core, request, options)
+    )
   }
 
   // Transactions
@@ -346,7 +393,10 @@ export class Admin implements AsyncDisposable {
   listTransactions(
     options?: transactions.ListTransactionsOptions,
   ): Promise<transactions.TransactionOverview[]> {
-    return transactions.listTransactions(this.#core, options)
+    return (
+      refusal('admin.listTransactions', options) ??
+      transactions.listTransactions(this.#core, options)
+    )
   }
 
   /** Describes the latest transaction of each transactional id. */
@@ -354,7 +404,10 @@ export class Admin implements AsyncDisposable {
     transactionalIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, transactions.TransactionDescription>> {
-    return transactions.describeTransactions(this.#core, transactionalIds, options)
+    return (
+      refusal('admin.describeTransactions', options) ??
+      transactions.describeTransactions(this.#core, transactionalIds, options)
+    )
   }
 
   /** Fences the current producers of these transactional ids and aborts their open transactions. */
@@ -362,14 +415,20 @@ export class Admin implements AsyncDisposable {
     transactionalIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, transactions.FencedProducer>> {
-    return transactions.fenceProducers(this.#core, transactionalIds, options)
+    return (
+      refusal('admin.fenceProducers', options) ??
+      transactions.fenceProducers(this.#core, transactionalIds, options)
+    )
   }
 
   /** Finds transactions that are open in a partition but unknown to their coordinator. */
   findHangingTransactions(
     options?: hanging.FindHangingOptions,
   ): Promise<hanging.HangingTransaction[]> {
-    return hanging.findHangingTransactions(this.#core, options)
+    return (
+      refusal('admin.findHangingTransactions', options) ??
+      hanging.findHangingTransactions(this.#core, options)
+    )
   }
 
   /**
@@ -380,7 +439,10 @@ export class Admin implements AsyncDisposable {
     transaction: hanging.TransactionToAbort,
     options?: AdminCallOptions,
   ): Promise<hanging.HangingTransaction> {
-    return hanging.abortTransaction(this.#core, transaction, options)
+    return (
+      refusal('admin.abortTransaction', options) ??
+      hanging.abortTransaction(this.#core, transaction, options)
+    )
   }
 
   // Configs
@@ -390,7 +452,10 @@ export class Admin implements AsyncDisposable {
     query: configs.DescribeConfigsQuery,
     options?: O,
   ): Promise<Results<O, configs.ConfigsToDescribe, configs.ResourceConfigs>> {
-    return configs.describeConfigs(this.#core, query, options)
+    return (
+      refusal('admin.describeConfigs', query, options) ??
+      configs.describeConfigs(this.#core, query, options)
+    )
   }
 
   /** Changes only the given configs (unlike KafkaJS, which resets all others). */
@@ -398,8 +463,10 @@ export class Admin implements AsyncDisposable {
     request: configs.AlterConfigsRequest,
     options?: O,
   ): Promise<Results<O, configs.ConfigsToAlter, configs.ConfigResource>> {
-    warnOfIgnored(this.#core.env.log, 'admin.alterConfigs', request)
-    return configs.alterConfigs(this.#core, request, options)
+    return (
+      refusal('admin.alterConfigs', request, options) ??
+      configs.alterConfigs(this.#core, request, options)
+    )
   }
 
   /** Lists the resources that have configs. Default: resources of all types. */
@@ -407,19 +474,22 @@ export class Admin implements AsyncDisposable {
     types?: readonly configs.ConfigResourceType[],
     options?: AdminCallOptions,
   ): Promise<configs.ConfigResource[]> {
-    return configs.listConfigResources(this.#core, types, options)
+    return (
+      refusal('admin.listConfigResources', options) ??
+      configs.listConfigResources(this.#core, types, options)
+    )
   }
 
   // Cluster
 
   /** Returns the cluster's id, its controller and its brokers. */
   describeCluster(options?: cluster.DescribeClusterOptions): Promise<cluster.ClusterDescription> {
-    return cluster.describeCluster(this.#core, options)
+    return refusal('admin.describeCluster', options) ?? cluster.describeCluster(this.#core, options)
   }
 
   /** Describes the controller quorum: its leader, voters and observers. */
   describeQuorum(options?: AdminCallOptions): Promise<cluster.QuorumDescription> {
-    return cluster.describeQuorum(this.#core, options)
+    return refusal('admin.describeQuorum', options) ?? cluster.describeQuorum(this.#core, options)
   }
 
   /** Elects a leader for each partition. ELECTION_NOT_NEEDED counts as success. */
@@ -427,22 +497,28 @@ export class Admin implements AsyncDisposable {
     request: cluster.ElectLeadersRequest,
     options?: O,
   ): Promise<Results<O, TopicPartition, TopicPartition>> {
-    return cluster.electLeaders(this.#core, request, options)
+    return (
+      refusal('admin.electLeaders', request, options) ??
+      cluster.electLeaders(this.#core, request, options)
+    )
   }
 
   /** Removes the registration of a decommissioned broker. */
   unregisterBroker(brokerId: number, options?: AdminCallOptions): Promise<void> {
-    return cluster.unregisterBroker(this.#core, brokerId, options)
+    return (
+      refusal('admin.unregisterBroker', options) ??
+      cluster.unregisterBroker(this.#core, brokerId, options)
+    )
   }
 
   /** Adds a voter to the controller quorum. Klamm adds missing voters itself; Kafka does not. */
   addVoter(voter: QuorumVoter, options?: AdminCallOptions): Promise<void> {
-    return addVoter(this.#core, voter, options)
+    return refusal('admin.addVoter', options) ?? addVoter(this.#core, voter, options)
   }
 
   /** Removes a voter from the controller quorum. */
   removeVoter(voter: QuorumVoter, options?: AdminCallOptions): Promise<void> {
-    return removeVoter(this.#core, voter, options)
+    return refusal('admin.removeVoter', options) ?? removeVoter(this.#core, voter, options)
   }
 
   /** Starts or cancels reassignments. Resolves when they have started, not when they complete. */
@@ -450,7 +526,10 @@ export class Admin implements AsyncDisposable {
     partitions: readonly ReassignmentToMake[],
     options?: O,
   ): Promise<Results<O, ReassignmentToMake, TopicPartition>> {
-    return alterPartitionReassignments(this.#core, partitions, options)
+    return (
+      refusal('admin.alterPartitionReassignments', options) ??
+      alterPartitionReassignments(this.#core, partitions, options)
+    )
   }
 
   /** Lists reassignments in progress, for the given partitions or for all. */
@@ -458,7 +537,10 @@ export class Admin implements AsyncDisposable {
     partitions?: readonly TopicPartition[],
     options?: AdminCallOptions,
   ): Promise<OngoingReassignment[]> {
-    return listPartitionReassignments(this.#core, partitions, options)
+    return (
+      refusal('admin.listPartitionReassignments', options) ??
+      listPartitionReassignments(this.#core, partitions, options)
+    )
   }
 
   /** Describes the brokers' log directories and the size of each replica in them. */
@@ -466,7 +548,10 @@ export class Admin implements AsyncDisposable {
     query?: logDirs.DescribeLogDirsQuery,
     options?: O,
   ): Promise<Results<O, number, logDirs.BrokerLogDirs>> {
-    return logDirs.describeLogDirs(this.#core, query, options)
+    return (
+      refusal('admin.describeLogDirs', query, options) ??
+      logDirs.describeLogDirs(this.#core, query, options)
+    )
   }
 
   /** Starts moving replicas between log directories; `describeLogDirs` shows the progress. */
@@ -474,12 +559,17 @@ export class Admin implements AsyncDisposable {
     replicas: readonly logDirs.ReplicaToMove[],
     options?: O,
   ): Promise<Results<O, logDirs.ReplicaToMove, logDirs.ReplicaToMove>> {
-    return logDirs.alterReplicaLogDirs(this.#core, replicas, options)
+    return (
+      refusal('admin.alterReplicaLogDirs', options) ??
+      logDirs.alterReplicaLogDirs(this.#core, replicas, options)
+    )
   }
 
   /** Returns the cluster's features and their levels, sorted by name. */
   describeFeatures(options?: AdminCallOptions): Promise<features.FeatureDescription[]> {
-    return features.describeFeatures(this.#core, options)
+    return (
+      refusal('admin.describeFeatures', options) ?? features.describeFeatures(this.#core, options)
+    )
   }
 
   /** Raises or lowers the finalized levels of features. */
@@ -487,14 +577,17 @@ export class Admin implements AsyncDisposable {
     request: features.UpdateFeaturesRequest,
     options?: O,
   ): Promise<Results<O, features.FeatureUpdate, features.FeatureUpdate>> {
-    return features.updateFeatures(this.#core, request, options)
+    return (
+      refusal('admin.updateFeatures', request, options) ??
+      features.updateFeatures(this.#core, request, options)
+    )
   }
 
   // Backup
 
   /** Returns the state of the backup. Undefined if there is none, as on Apache Kafka. */
   describeBackup(options?: AdminCallOptions): Promise<BackupDescription | undefined> {
-    return describeBackup(this.#core, options)
+    return refusal('admin.describeBackup', options) ?? describeBackup(this.#core, options)
   }
 
   /**
@@ -503,7 +596,7 @@ export class Admin implements AsyncDisposable {
    * INVALID_CONFIG if the cluster has no backup.
    */
   backUpNow(options?: AdminCallOptions): Promise<BackupDescription> {
-    return backUpNow(this.#core, options)
+    return refusal('admin.backUpNow', options) ?? backUpNow(this.#core, options)
   }
 
   // Recovery from a lost quorum
@@ -513,7 +606,7 @@ export class Admin implements AsyncDisposable {
    * INVALID_REQUEST if the cluster has a quorum. Klamm only; needs Alter on the cluster.
    */
   describeRecovery(options?: DescribeRecoveryOptions): Promise<RecoveryPlan> {
-    return describeRecovery(this.#core, options)
+    return refusal('admin.describeRecovery', options) ?? describeRecovery(this.#core, options)
   }
 
   /**
@@ -523,7 +616,7 @@ export class Admin implements AsyncDisposable {
    * outdated.
    */
   recoverQuorum(options: RecoverQuorumOptions): Promise<RecoveryPlan> {
-    return recoverQuorum(this.#core, options)
+    return refusal('admin.recoverQuorum', options) ?? recoverQuorum(this.#core, options)
   }
 
   // ACLs, quotas and SCRAM users
@@ -533,7 +626,10 @@ export class Admin implements AsyncDisposable {
     filter?: acls.AclFilter,
     options?: AdminCallOptions,
   ): Promise<acls.AclDescription[]> {
-    return acls.describeAcls(this.#core, filter, options)
+    return (
+      refusal('admin.describeAcls', filter, options) ??
+      acls.describeAcls(this.#core, filter, options)
+    )
   }
 
   /** Creates ACLs, and resolves with them. */
@@ -541,7 +637,9 @@ export class Admin implements AsyncDisposable {
     given: readonly acls.Acl[],
     options?: O,
   ): Promise<Results<O, acls.Acl, acls.Acl>> {
-    return acls.createAcls(this.#core, given, options)
+    return (
+      refusal('admin.createAcls', given, options) ?? acls.createAcls(this.#core, given, options)
+    )
   }
 
   /** Deletes the ACLs that match the filters, and resolves with those that each filter deleted. */
@@ -549,7 +647,9 @@ export class Admin implements AsyncDisposable {
     filters: readonly acls.AclFilter[],
     options?: O,
   ): Promise<Results<O, acls.AclFilter, readonly acls.AclDescription[]>> {
-    return acls.deleteAcls(this.#core, filters, options)
+    return (
+      refusal('admin.deleteAcls', filters, options) ?? acls.deleteAcls(this.#core, filters, options)
+    )
   }
 
   /**
@@ -560,7 +660,10 @@ export class Admin implements AsyncDisposable {
     filter?: Parameters<typeof quotas.describeQuotas>[1],
     options?: AdminCallOptions,
   ): Promise<quotas.ClientQuota[]> {
-    return quotas.describeQuotas(this.#core, filter, options)
+    return (
+      refusal('admin.describeQuotas', filter, options) ??
+      quotas.describeQuotas(this.#core, filter, options)
+    )
   }
 
   /** Sets or removes client quotas. */
@@ -568,7 +671,10 @@ export class Admin implements AsyncDisposable {
     request: quotas.AlterQuotasRequest,
     options?: O,
   ): Promise<Results<O, quotas.QuotaToAlter, quotas.QuotaToAlter>> {
-    return quotas.alterQuotas(this.#core, request, options)
+    return (
+      refusal('admin.alterQuotas', request, options) ??
+      quotas.alterQuotas(this.#core, request, options)
+    )
   }
 
   /** Describes the SCRAM credentials of the given users. Default: all users. */
@@ -576,7 +682,10 @@ export class Admin implements AsyncDisposable {
     users?: readonly string[],
     options?: O,
   ): Promise<Results<O, string, scramUsers.ScramUser>> {
-    return scramUsers.describeScramUsers(this.#core, users, options)
+    return (
+      refusal('admin.describeScramUsers', options) ??
+      scramUsers.describeScramUsers(this.#core, users, options)
+    )
   }
 
   /** Sets or deletes SCRAM passwords, and resolves with the names of their users. */
@@ -584,6 +693,9 @@ export class Admin implements AsyncDisposable {
     passwords: readonly scramUsers.ScramPassword[],
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return scramUsers.alterScramUsers(this.#core, passwords, options)
+    return (
+      refusal('admin.alterScramUsers', passwords, options) ??
+      scramUsers.alterScramUsers(this.#core, passwords, options)
+    )
   }
 }

@@ -4,8 +4,8 @@ import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
-import { warnOfIgnored } from '../ignored-options.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
+import { checkOptions } from '../option-checks.ts'
 import { caughtUp } from './caught-up.ts'
 import type { OffsetToCommit } from './commit/commit-request.ts'
 import { type Committer, type ConsumerGroupMetadata, committerFor } from './commit/group-member.ts'
@@ -107,6 +107,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /** Connects to the cluster. Optional: the consumer connects automatically on first use. */
   async connect(options: SignalOptions = {}): Promise<void> {
+    checkOptions('consumer.connect', options)
     this.#checkOpen()
     await this.#core.metadata.refresh(options.signal)
   }
@@ -116,10 +117,10 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * new topics' metadata is loaded, without waiting for their assignment.
    */
   async subscribe(subscription: { readonly topics: readonly (string | RegExp)[] }): Promise<void> {
+    checkOptions('consumer.subscribe', subscription)
     this.#checkOpen()
     const { partitions = 'all' } = this.#options
     if (partitions !== 'all') throw invalid('cannot subscribe: partitions are assigned manually')
-    warnOfIgnored(this.#core.env.log, 'consumer.subscribe', subscription)
     checkDeadLetterTopic(this.#options, subscription.topics)
     this.#topics = subscription.topics
     await this.#engine?.subscribe(subscription.topics)
@@ -130,7 +131,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * fatal error. To wait until the consumer has joined its group, use `joined`.
    */
   async run(options: RunOptions<K, V>): Promise<void> {
-    warnOfIgnored(this.#core.env.log, 'consumer.run', options)
+    checkOptions('consumer.run', options)
     const limits = this.#batchLimitsOf(options)
     if (this.#engine?.handlers.hasCalledStop === true && !this.#isClosed) {
       await this.#stopFor(closeTimeoutMs, { abandonsCaller: true })
@@ -186,6 +187,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * message, which is therefore redelivered unless it was committed.
    */
   messages(options: SignalOptions = {}): AsyncIterableIterator<Message<K, V>, undefined> {
+    checkOptions('consumer.messages', options)
     return this.#stream(engine => messageSource(engine.delivery), options)
   }
 
@@ -193,6 +195,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   batches(
     options: SignalOptions & ConsumerBatchOptions = {},
   ): AsyncIterableIterator<Batch<K, V>, undefined> {
+    checkOptions('consumer.batches', options)
     const { maxBytesPerPartition } = this.#options
     const limits = batchLimitsOf(options)
     const sourceOf = ({ delivery }: Engine<K, V>) =>
@@ -205,6 +208,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * partition is revoked. If you leave a partition's loop early, the partition is yielded again.
    */
   partitions(options: SignalOptions = {}): AsyncIterableIterator<PartitionStream<K, V>, undefined> {
+    checkOptions('consumer.partitions', options)
     return this.#stream(engine => {
       const { clock } = this.#core.env
       return new PartitionStreams(engine, this.#recordErrors, clock, options.signal)
@@ -215,7 +219,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Commits the given offsets (each the next offset to read), or all processed offsets by default.
    * Resolves when the coordinator has stored them. Retries for up to a minute.
    */
-  async commit(offsets?: readonly OffsetToCommit[], { signal }: SignalOptions = {}): Promise<void> {
+  async commit(offsets?: readonly OffsetToCommit[], options: SignalOptions = {}): Promise<void> {
+    checkOptions('consumer.commit', options)
+    const { signal } = options
     for (const { offset } of offsets ?? []) checkTarget({ offset })
     await unlessAborted(this.#requireEngine('commit').commit(offsets), signal)
   }
@@ -228,7 +234,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * for running handlers, but this method does not wait for the revocation, so there is no
    * deadlock.
    */
-  async groupMetadata({ of, signal }: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
+  async groupMetadata(options: GroupMetadataOptions = {}): Promise<ConsumerGroupMetadata> {
+    checkOptions('consumer.groupMetadata', options)
+    const { of, signal } = options
     // This method must work while the consumer is closing, because handlers that are still running
     // need it to commit their transactions.
     const { committer, waiters } = this.#engine ?? this.#requireEngine('groupMetadata')
@@ -270,11 +278,13 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * that are already running are not interrupted.
    */
   pause(topicPartitions: readonly TopicPartitions[]): void {
+    for (const each of topicPartitions) checkOptions('consumer.pause', each)
     this.#setPaused(topicPartitions, true)
   }
 
   /** Resumes delivery. Individual partitions of a paused topic can be resumed. */
   resume(topicPartitions: readonly TopicPartitions[]): void {
+    for (const each of topicPartitions) checkOptions('consumer.resume', each)
     this.#setPaused(topicPartitions, false)
   }
 
@@ -293,7 +303,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * knows each partition's start offset, so it will receive every message produced afterwards.
    * Rejects with the consumer's fatal error, or with ERR_ABORTED.
    */
-  async joined({ signal }: SignalOptions = {}): Promise<void> {
+  async joined(options: SignalOptions = {}): Promise<void> {
+    checkOptions('consumer.joined', options)
+    const { signal } = options
     await this.#start().joined(signal)
   }
 
@@ -302,7 +314,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * time of this call. This method does not start consuming, so also use `run` or an iterator.
    * Rejects with the consumer's fatal error, or with ERR_ABORTED.
    */
-  async caughtUp({ signal }: SignalOptions = {}): Promise<void> {
+  async caughtUp(options: SignalOptions = {}): Promise<void> {
+    checkOptions('consumer.caughtUp', options)
+    const { signal } = options
     await caughtUp(this.#start(), signal)
   }
 
@@ -338,7 +352,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * stopping after the calling handler returns. The offset of that handler's message is committed
    * unless the handler throws.
    */
-  async stop({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
+  async stop(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    checkOptions('consumer.stop', options)
+    const { timeoutMs = closeTimeoutMs } = options
     const engine = this.#engine
     await this.#stopFor(timeoutMs, {})
     if (engine?.stopFailure !== undefined) throw engine.stopFailure
@@ -349,7 +365,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * at most `timeoutMs` (default: 10 s) for handlers and brokers. Both reject with ERR_HANDLER if a
    * rebalance hook fails meanwhile.
    */
-  async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
+  async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    checkOptions('consumer.close', options)
+    const { timeoutMs = closeTimeoutMs } = options
     this.#isClosed = true
     const engine = this.#engine
     await this.#stopFor(timeoutMs, { afterwards: this.#dispose })

@@ -3,7 +3,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
-import { mustBe } from '../option-checks.ts'
+import { mustBe, refusal } from '../option-checks.ts'
 import { inMs } from '../queue/common/durations.ts'
 import { checkQueueName } from '../queue/common/topics.ts'
 import { registerSerde } from '../queue/definitions/defined-serdes.ts'
@@ -154,7 +154,7 @@ export function definitionOf(
     ...workersOf(code, client, opener, onFailure),
     [deployLink]: { ...code, hasOnFailure: onFailure !== undefined },
     open: () => open(),
-    close: options => opener().close(options),
+    close: options => refusal('queue.close', options) ?? opener().close(options),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),
     get [jobLink](): never {
       throw notAJob(name, kinds)

@@ -10,7 +10,7 @@ import type { ConsumerConfig } from './consumer/run-config.ts'
 import { consoleLogCreator, createLogger, type Logger } from './logger.ts'
 import { configOfCaller, type KafkaConfig, type Shared } from './options.ts'
 import { Producer, type ProducerConfig } from './producer/producer.ts'
-import { warnOfUnknownOptions } from './unknown-options.ts'
+import { checkOptions } from './unknown-options.ts'
 
 /** KafkaJS's entry point: creates producers, consumers and admin clients. */
 export class Kafka {
@@ -21,6 +21,7 @@ export class Kafka {
    * KafkaJSNonRetriableError when a client connects.
    */
   constructor(config: KafkaConfig) {
+    checkOptions('Kafka()', config)
     const { env, logLevel: level = logLevel.INFO, logCreator = consoleLogCreator } = config
     const clock = env?.clock ?? nodeClock
     this.#shared = {
@@ -33,24 +34,23 @@ export class Kafka {
       },
       logger: createLogger({ clock, level, logCreator }),
     }
-    warnOfUnknownOptions(this.#shared.logger, 'Kafka', config)
   }
 
   /** Creates a producer, which is not connected yet. */
   producer(config: ProducerConfig = {}): Producer {
-    warnOfUnknownOptions(this.#shared.logger, 'producer', config)
+    checkOptions('producer()', config)
     return withBoundMethods(new Producer(this.#shared, config))
   }
 
   /** Creates a consumer, which is not connected yet. */
   consumer(config: ConsumerConfig): Consumer {
-    warnOfUnknownOptions(this.#shared.logger, 'consumer', config)
+    checkOptions('consumer()', config)
     return withBoundMethods(new Consumer(this.#shared, config))
   }
 
   /** Creates an admin client, which is not connected yet. */
   admin(config: AdminConfig = {}): Admin {
-    warnOfUnknownOptions(this.#shared.logger, 'admin', config)
+    checkOptions('admin()', config)
     return withBoundMethods(new Admin(this.#shared, config))
   }
 

@@ -59,19 +59,20 @@ test('each message of a batch has a span in the trace of its send', async () => 
   expect(named('process t')[2]?.status.code).toBe(SpanStatusCode.ERROR)
 })
 
-test('an option that has no effect in its place causes a warning', async () => {
+test('an option that KafkaJS does not document for a call is refused', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const warnings: string[] = []
-  const kafka = kafkaOf(bench, warnings, { clientID: 'shop', unset: undefined })
+  expect(() => kafkaOf(bench, warnings, { clientID: 'shop' })).toThrow('did you mean clientId?')
+  const kafka = kafkaOf(bench, warnings, { authenticationTimeout: 1, unset: undefined })
   const options = { groupId: 'g', autoCommit: false }
-  const consumer = kafka.consumer(options)
-  const run = { eachMessage: async () => {}, eachBatch: async () => {}, fromBeginning: true }
+  expect(() => kafka.consumer(options)).toThrow('of consumer(); pass it to run()')
+  const consumer = kafka.consumer({ groupId: 'g', retry: { factor: 0.1 }, maxInFlightRequests: 1 })
+  const run = { eachMessage: async () => {}, eachBatch: async () => {} }
+  await expect(consumer.run({ ...run, ...{ fromBeginning: true } })).rejects.toMatchObject({
+    name: 'KafkaJSNonRetriableError',
+    message: 'fromBeginning is not an option of run(); pass it to subscribe()',
+  })
   await bench.cluster.settle(consumer.run(run))
   await bench.cluster.settle(consumer.disconnect())
-  expect(warnings).toEqual([
-    'Kafka() ignores the option clientID: check its spelling',
-    'consumer() ignores the option autoCommit: pass it to run()',
-    'run() ignores the option fromBeginning: pass it to subscribe()',
-    'run() ignores eachBatch, because it also has eachMessage',
-  ])
+  expect(warnings).toEqual(['run() ignores eachBatch, because it also has eachMessage'])
 })

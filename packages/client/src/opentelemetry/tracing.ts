@@ -17,6 +17,7 @@ import {
 } from '@opentelemetry/api'
 import { diagnostics, type ProcessEvent, type SendEvent, type StepEvent } from '../diagnostics.ts'
 import { KafkaError } from '../errors.ts'
+import { checkOptions } from '../option-checks.ts'
 import type { RecordMetadata } from '../producer/messages.ts'
 import { contextOf } from './propagation.ts'
 
@@ -37,7 +38,9 @@ interface Ended {
  * a span around every call of a handler passed to `consumer.run()`. Queues get a span for each
  * `add`, attempt and step. Dispose of the returned object to stop tracing.
  */
-export function traceClients({ tracerProvider }: TracingOptions = {}): Disposable {
+export function traceClients(options: TracingOptions = {}): Disposable {
+  checkOptions('traceClients', options)
+  const { tracerProvider } = options
   const tracer = (tracerProvider ?? trace).getTracer('@klamm/client')
   const spans = new WeakMap<object, Span>()
   const sends = {

@@ -12,8 +12,8 @@ import {
 } from '../consumer/delivery/run-loop.ts'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
-import { warnOfIgnored } from '../ignored-options.ts'
 import { retrying } from '../network/retry.ts'
+import { checkOptions } from '../option-checks.ts'
 import type { RawData } from '../producer/messages.ts'
 import type { CloseOptions, Producer } from '../producer/producer.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
@@ -120,6 +120,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
    * error, which closes the pipeline; a new pipeline resumes exactly at the committed offsets.
    */
   async run(handlers: PipelineHandlers<K, V, OutK, OutV>): Promise<void> {
+    checkOptions('pipeline.run', handlers)
     const { eachMessage, eachBatch, signal } = handlers
     if (typeof (eachMessage ?? eachBatch) !== 'function' || (eachMessage && eachBatch)) {
       throw invalid('exactly one of eachMessage and eachBatch must be set to a function')
@@ -127,7 +128,6 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     if (this.#hasRun) throw invalid('run can be called only once; create a new pipeline')
     if (this.#closing.signal.aborted) throw new KafkaError('ERR_CLOSED', 'the pipeline was closed')
     this.#hasRun = true
-    warnOfIgnored(this.#core.env.log, 'pipeline.run', handlers)
     const onAbort = (): void => this.#closing.abort()
     signal?.addEventListener('abort', onAbort)
     if (signal?.aborted === true) onAbort()
@@ -159,7 +159,9 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
    * Commits the transaction in progress and leaves the group. Waits at most `timeoutMs` (default:
    * 10 s).
    */
-  async close({ timeoutMs = 10_000 }: CloseOptions = {}): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
+    checkOptions('pipeline.close', options)
+    const { timeoutMs = 10_000 } = options
     const { clock } = this.#core.env
     const deadlineMs = clock.monotonicMs() + timeoutMs
     const closed = this.#consumer.close({ timeoutMs })

@@ -6,8 +6,8 @@ import { Deadline, once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import type { SendEvent } from '../diagnostics.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
-import { IgnoredOptions } from '../ignored-options.ts'
 import { retrying } from '../network/retry.ts'
+import { checkOptions, refusal } from '../option-checks.ts'
 import { Accumulator } from './accumulator/accumulator.ts'
 import { type BatchBytes, batchSinks } from './batch-bytes.ts'
 import { Flushes } from './flushes.ts'
@@ -59,11 +59,6 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   readonly #options: ResolvedProducerOptions
   readonly #calls: SendCallFactory<K, V>
   readonly #flushes = new Flushes()
-  readonly #ignored = {
-    record: new IgnoredOptions('send'),
-    batch: new IgnoredOptions('sendBatch'),
-    options: new IgnoredOptions('the second argument of a send'),
-  }
   readonly #intake: Intake
   readonly #sender: Sender
   /** Undefined unless a serializer has an asynchronous step. */
@@ -127,7 +122,9 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
    * transactional producer fences earlier producers with the same transactional id now, instead of
    * at its first transaction.
    */
-  async connect({ signal }: SendOptions = {}): Promise<void> {
+  async connect(given: SendOptions = {}): Promise<void> {
+    checkOptions('producer.connect', given)
+    const { signal } = given
     this.#throwIfClosed()
     const { env, metadata, options, scope, problem } = this.#core
     await metadata.refresh(signal)
@@ -184,11 +181,13 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     work: (transaction: TransactionScope<K, V>) => T | PromiseLike<T>,
     options: TransactionOptions = {},
   ): Promise<T> {
+    checkOptions('producer.transaction', options)
     return await this.#requireTransactions().run(work, options)
   }
 
   /** Like `transaction`, but the caller commits or aborts. */
   async beginTransaction(options: TransactionOptions = {}): Promise<Transaction<K, V>> {
+    checkOptions('producer.beginTransaction', options)
     return await this.#requireTransactions().begin(options)
   }
 
@@ -196,7 +195,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
    * Sends all buffered records without lingering, and resolves once every earlier send has settled.
    * Failures are reported only by the promises of those sends.
    */
-  flush({ signal }: SendOptions = {}): Promise<void> {
+  flush(options: SendOptions = {}): Promise<void> {
+    const refused = refusal('producer.flush', options)
+    if (refused !== undefined) return refused
+    const { signal } = options
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     if (signal?.aborted === true) return Promise.reject(abortedError(signal))
     const onAbort = (): void => reject(abortedError(signal as AbortSignal))
@@ -215,7 +217,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
    * `close()` again waits for the same shutdown. An open transaction is aborted, unless its commit
    * was requested.
    */
-  close({ timeoutMs }: CloseOptions = {}): Promise<void> {
+  close(options: CloseOptions = {}): Promise<void> {
+    const refused = refusal('producer.close', options)
+    if (refused !== undefined) return refused
+    const { timeoutMs } = options
     if (timeoutMs !== undefined && !this.#isClosed) this.#closeTimeoutMs = timeoutMs
     return this.#close()
   }
@@ -252,10 +257,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   #send(record: ProducerRecord<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
     try {
       this.#throwIfClosed()
-      this.#ignored.record.check(this.#core.env.log, record)
-      this.#ignored.options.check(this.#core.env.log, options)
+      checkOptions('producer.send', record, options)
       if (this.#preparing !== undefined && !(isSerialized in record)) {
-        return this.#sendBatch({ ...settingsIn(record), topicMessages: [record] }, options)
+        const topicMessages = [{ topic: record.topic, messages: record.messages }]
+        return this.#sendBatch({ ...settingsIn(record), topicMessages }, options)
       }
       const call = this.#prepare(record.topic, record.messages, record)
       return this.#start([call], call, options.signal)
@@ -265,9 +270,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   async #sendBatch(batch: ProducerBatch<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
+    checkOptions('producer.sendBatch', batch, options)
     if (batch.topicMessages.length > 0) this.#throwIfClosed()
-    this.#ignored.batch.check(this.#core.env.log, batch)
-    this.#ignored.options.check(this.#core.env.log, options)
     const { signal } = options
     if (this.#preparing === undefined) return await this.#sendNow(batch, signal, undefined)
     const calledAtMs = this.#core.env.clock.monotonicMs()
@@ -299,6 +303,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     settings: SendSettings,
     calledAtMs?: number,
   ): SendCall {
+    // The others come from the same code, and checking each would slow down large sends.
+    checkOptions('a message', messages?.[0])
     const { clock } = this.#core.env
     return this.#calls.make(topic, messages, settings, {
       nowMs: calledAtMs ?? clock.monotonicMs(),

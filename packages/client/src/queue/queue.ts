@@ -4,7 +4,7 @@ import { once } from '@klamm/base/env'
 import type { ClientOwner } from '../client-owner.ts'
 import { invalid } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
-import { checkInteger, checkOneOf, formatValue } from '../option-checks.ts'
+import { checkInteger, checkOneOf, checkOptions, formatValue } from '../option-checks.ts'
 import { Producer } from '../producer/producer.ts'
 import type { Serde } from '../serde/serde.ts'
 import { WaitingWrites } from '../serde/waiting-writes.ts'
@@ -587,6 +587,7 @@ export class Queue<
   ): Promise<boolean> {
     checkLabel('the id of a scheduler', id)
     // As the callback of `map`, it gets an index.
+    checkOptions('queue.removeJobScheduler', options)
     checkOneOf('force', options?.force, [true, false])
     const isRemoved = await this.#backend.removeScheduler(id, options?.force)
     // A declared scheduler may be waiting for the id.

@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer'
 import type { TlsConnectOptions } from '@klamm/base/node'
 import type { ClientEnv } from '../env.ts'
 import { invalid } from '../errors.ts'
+import { checkOptions } from '../option-checks.ts'
 
 /** The credentials for a schema registry: HTTP Basic, or a bearer token. */
 export type SchemaRegistryAuth =
@@ -55,14 +56,12 @@ export interface Endpoint {
   readonly auth: SchemaRegistryAuth | undefined
 }
 
-const optionNames = ['url', 'auth', 'ssl', 'timeoutMs', 'retries', 'signal', 'env']
-
 /** Throws ERR_INVALID_ARGUMENT. */
 export function endpointsOf(options: SchemaRegistryOptions): Endpoint[] {
   if (typeof options !== 'object' || options === null) {
     throw invalid("a SchemaRegistry needs options, such as { url: 'http://localhost:8081' }")
   }
-  checkNames('a SchemaRegistry', options, optionNames)
+  checkOptions('new SchemaRegistry', options)
   const { url, auth } = options
   const texts: unknown = typeof url === 'string' ? url.split(/,\s*(?=https?:\/\/)/i) : url
   if (!Array.isArray(texts) || texts.length === 0) {
@@ -72,13 +71,6 @@ export function endpointsOf(options: SchemaRegistryOptions): Endpoint[] {
     throw invalid('auth must be { username, password } or { token }, with strings as values')
   }
   return texts.map(text => endpointOf(String(text).trim(), auth))
-}
-
-export function checkNames(what: string, options: object, names: readonly string[]): void {
-  const unknown = Object.keys(options).find(name => !names.includes(name))
-  if (unknown === undefined) return
-  const known = names.filter(name => name !== 'env').join(', ')
-  throw invalid(`${what} has no option ${unknown}; its options are ${known}`)
 }
 
 export async function authorizationOf(auth: SchemaRegistryAuth): Promise<string> {

@@ -71,9 +71,9 @@ test('no error and no inspection shows a password', async () => {
 
 test('invalid options are refused by name', () => {
   const registry = new SchemaRegistry({ url: 'http://registry.invalid' })
-  expect(() => new SchemaRegistry({ host: 'x' } as never)).toThrow('has no option host')
+  expect(() => new SchemaRegistry({ host: 'x' } as never)).toThrow('host is not an option')
   expect(() => avro({ schema: '"int"' } as never)).toThrow('must be a SchemaRegistry')
-  expect(() => avro(registry, { type: 'record' } as never)).toThrow('has no option type')
+  expect(() => avro(registry, { type: 'record' } as never)).toThrow('type is not an option')
   expect(() => avro(registry, { references: ['a'] as never })).toThrow('references must be')
 })
 

@@ -2,6 +2,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import { invalid } from '../errors.ts'
+import { checkOptions, refusal } from '../option-checks.ts'
 import { SchemaRegistryError } from './errors.ts'
 import {
   bodyOf,
@@ -56,12 +57,16 @@ export class SchemaRegistry {
   }
 
   /** Lists the names of the subjects. */
-  async subjects({ deleted }: SchemaLookupOptions = {}): Promise<string[]> {
+  async subjects(options: SchemaLookupOptions = {}): Promise<string[]> {
+    checkOptions('registry.subjects', options)
+    const { deleted } = options
     return listIn(await this.#send('GET', `/subjects${deletedQuery(deleted)}`))
   }
 
   /** Lists the version numbers of a subject. */
-  async versions(subject: string, { deleted }: SchemaLookupOptions = {}): Promise<number[]> {
+  async versions(subject: string, options: SchemaLookupOptions = {}): Promise<number[]> {
+    checkOptions('registry.versions', options)
+    const { deleted } = options
     const path = `${subjectPath(subject)}/versions${deletedQuery(deleted)}`
     return listIn(await this.#send('GET', path))
   }
@@ -70,9 +75,12 @@ export class SchemaRegistry {
   version(
     subject: string,
     version: number | 'latest' = 'latest',
-    { deleted }: SchemaLookupOptions = {},
+    options: SchemaLookupOptions = {},
   ): Promise<SubjectVersion> {
-    return versionOf(this.#send, subject, version, deleted)
+    return (
+      refusal('registry.version', options) ??
+      versionOf(this.#send, subject, version, options.deleted)
+    )
   }
 
   /** Returns the schema with an id. */
@@ -82,16 +90,17 @@ export class SchemaRegistry {
 
   /** Adds a version unless the subject has this schema already, and resolves with its id. */
   register(subject: string, schema: SchemaInput): Promise<number> {
-    return register(this.#send, subject, schema)
+    return refusal('a schema', schema) ?? register(this.#send, subject, schema)
   }
 
   /** Finds the version of a subject that has this schema. */
   lookup(subject: string, schema: SchemaInput): Promise<SubjectVersion> {
-    return lookup(this.#send, subject, schema)
+    return refusal('a schema', schema) ?? lookup(this.#send, subject, schema)
   }
 
   /** Whether `register` would accept the schema. A subject without versions accepts any. */
   async check(subject: string, schema: SchemaInput): Promise<CompatibilityResult> {
+    checkOptions('a schema', schema)
     const path = `/compatibility${subjectPath(subject)}/versions?verbose=true`
     try {
       const { is_compatible, messages } = objectIn(await this.#send('POST', path, bodyOf(schema)))
@@ -133,6 +142,7 @@ export class SchemaRegistry {
     subject: string,
     options: { readonly version?: number | undefined; readonly permanent?: boolean } = {},
   ): Promise<number[]> {
+    checkOptions('registry.delete', options)
     const { version, permanent } = options
     const path = version === undefined ? subjectPath(subject) : versionPath(subject, version)
     const answer = await this.#send('DELETE', permanent === true ? `${path}?permanent=true` : path)

@@ -2,12 +2,12 @@
 
 import { type Codec, InvalidSchema } from '@klamm/schemas'
 import { invalid } from '../errors.ts'
+import { checkOptions } from '../option-checks.ts'
 import { messageOf } from '../serde/apply.ts'
 import type { Serde, SerdeContext } from '../serde/serde.ts'
 import { SchemaRegistryError } from './errors.ts'
 import { maxCachedSubjects } from './limits.ts'
 import { lookup, register, segment, textOf, versionOf } from './operations.ts'
-import { checkNames } from './options.ts'
 import { SchemaRegistry, shared } from './registry.ts'
 import type { LoadedSchema, SchemaCache } from './schema-cache.ts'
 import type { RegisteredSchema, SchemaReference, SchemaType } from './types.ts'
@@ -45,7 +45,7 @@ export interface ProtobufSerdeOptions extends SchemaSerdeOptions {
 
 /** A serde for Avro with a schema registry. `T` is not checked against the schema. */
 export function avro<T>(registry: SchemaRegistry, options: SchemaSerdeOptions = {}): Serde<T> {
-  checkOptions('avro()', registry, options, optionNames)
+  checkArguments('avro()', registry, options)
   return new SchemaSerde('AVRO', registry[shared].cache, options)
 }
 
@@ -54,7 +54,7 @@ export function protobuf<T>(
   registry: SchemaRegistry,
   options: ProtobufSerdeOptions = {},
 ): Serde<T> {
-  checkOptions('protobuf()', registry, options, [...optionNames, 'messageName', 'countMapEntries'])
+  checkArguments('protobuf()', registry, options)
   if (typeof (options.countMapEntries ?? true) !== 'boolean') {
     throw invalid('countMapEntries must be a boolean')
   }
@@ -66,11 +66,9 @@ export function jsonSchema<T>(
   registry: SchemaRegistry,
   options: SchemaSerdeOptions = {},
 ): Serde<T> {
-  checkOptions('jsonSchema()', registry, options, optionNames)
+  checkArguments('jsonSchema()', registry, options)
   return new SchemaSerde('JSON', registry[shared].cache, options)
 }
-
-const optionNames = ['schema', 'references', 'subject', 'autoRegister']
 
 /** The registry's codes for a subject, a version and a schema that do not exist. */
 const missingCodes: readonly unknown[] = [40401, 40402, 40403]
@@ -259,11 +257,10 @@ function marked(error: unknown, retriable: boolean, prefix = ''): SchemaRegistry
   return new SchemaRegistryError(prefix + messageOf(error), { status, errorCode, retriable })
 }
 
-function checkOptions(
-  what: string,
+function checkArguments(
+  what: 'avro()' | 'protobuf()' | 'jsonSchema()',
   registry: SchemaRegistry,
   options: SchemaSerdeOptions,
-  names: readonly string[],
 ): void {
   if (!(registry instanceof SchemaRegistry)) {
     throw invalid(`the first argument of ${what} must be a SchemaRegistry`)
@@ -271,7 +268,7 @@ function checkOptions(
   if (typeof options !== 'object' || options === null) {
     throw invalid(`the second argument of ${what} must be an object, such as { schema }`)
   }
-  checkNames(what, options, names)
+  checkOptions(what, options)
   const { subject, references = [], autoRegister = true } = options
   if (subject !== undefined && typeof subject !== 'function') segment(subject)
   if (typeof autoRegister !== 'boolean') throw invalid('autoRegister must be a boolean')

@@ -7,8 +7,7 @@ import { EventHub } from '../consumer/events.ts'
 import { checkIterable, type Handling } from '../consumer/handler-options.ts'
 import type { ClientCore } from '../core.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
-import { warnOfIgnored } from '../ignored-options.ts'
-import { positiveInt32 } from '../option-checks.ts'
+import { checkOptions, positiveInt32 } from '../option-checks.ts'
 import { ShareEngine } from './share-engine.ts'
 import type { ShareConsumerEvents } from './share-events.ts'
 import type { ShareMessage } from './share-message.ts'
@@ -63,8 +62,8 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * rejects only on a fatal error, which also closes it.
    */
   async run(options: ShareRunOptions<K, V>): Promise<void> {
+    checkOptions('shareConsumer.run', options)
     const handling = resolveRunOptions(options)
-    warnOfIgnored(this.#core.env.log, 'shareConsumer.run', options)
     this.#start()
     if (this.#isConsuming) throw invalid('run() or messages() is already active on this consumer')
     this.#isConsuming = true
@@ -84,7 +83,9 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * the message is accepted when the loop requests the next one, or released when the loop exits.
    * Exiting the loop also closes the consumer.
    */
-  async *messages({ signal }: SignalOptions = {}): AsyncGenerator<ShareMessage<K, V>, void> {
+  async *messages(options: SignalOptions = {}): AsyncGenerator<ShareMessage<K, V>, void> {
+    checkOptions('shareConsumer.messages', options)
+    const { signal } = options
     checkIterable(this.#handling)
     let next = Promise.withResolvers<[ShareMessage<K, V>, () => void] | undefined>()
     const eachMessage = (message: ShareMessage<K, V>): Promise<void> =>
@@ -121,7 +122,9 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Joins the group if necessary, and resolves when the consumer has been assigned partitions.
    * Rejects with the consumer's fatal error, ERR_CLOSED or ERR_ABORTED.
    */
-  async joined({ signal }: SignalOptions = {}): Promise<void> {
+  async joined(options: SignalOptions = {}): Promise<void> {
+    checkOptions('shareConsumer.joined', options)
+    const { signal } = options
     for (this.#start(); !this.#engine.hasPartitions; this.#checkOpen()) {
       await this.#engine.changed.wait(undefined, signal).catch((error: unknown) => {
         throw signal?.aborted === true ? abortedError(signal) : error
@@ -177,7 +180,9 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    *
    * If a handler awaits `close`, the two wait for each other until the timeout expires.
    */
-  async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
+  async close(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    checkOptions('shareConsumer.close', options)
+    const { timeoutMs = closeTimeoutMs } = options
     checkCloseTimeout(timeoutMs)
     this.#isClosing = true
     this.#engine.limitStop(timeoutMs)

@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer'
 import { maxAcknowledgementErrorBytes } from '@klamm/protocol'
 import { invalid, KafkaError, type KafkaErrorCode } from '../errors.ts'
 import type { Headers } from '../headers.ts'
+import { refusal } from '../option-checks.ts'
 import {
   type Acknowledgement,
   type Acquisition,
@@ -105,12 +106,18 @@ export class ShareMessage<K = Buffer, V = Buffer> {
   }
 
   /** Has the message delivered again, on Klamm after a back-off. */
-  release({ error, attempted = true }: ReleaseOptions = {}): Promise<void> {
+  release(options: ReleaseOptions = {}): Promise<void> {
+    const refused = refusal('message.release', options)
+    if (refused !== undefined) return refused
+    const { error, attempted = true } = options
     return this.#acknowledge(attempted ? failureAcknowledgement('release', error) : notAttempted)
   }
 
   /** Marks the message as unprocessable. It goes to the group's dead letter topic, if any. */
-  reject({ error }: RejectOptions = {}): Promise<void> {
+  reject(options: RejectOptions = {}): Promise<void> {
+    const refused = refusal('message.reject', options)
+    if (refused !== undefined) return refused
+    const { error } = options
     return this.#acknowledge(failureAcknowledgement('reject', error))
   }
 

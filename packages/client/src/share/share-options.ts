@@ -7,7 +7,14 @@ import {
   resolveHandling,
 } from '../consumer/handler-options.ts'
 import { invalid } from '../errors.ts'
-import { checkNonEmpty, checkOneOf, formatValue, mustBe, positiveInt32 } from '../option-checks.ts'
+import {
+  checkNonEmpty,
+  checkOneOf,
+  checkOptions,
+  formatValue,
+  mustBe,
+  positiveInt32,
+} from '../option-checks.ts'
 import type { Deserializer } from '../serde/serde.ts'
 import type { ShareMessage } from './share-message.ts'
 
@@ -75,6 +82,7 @@ export interface ResolvedRunOptions<K, V> extends ShareRunOptions<K, V> {
  * config that replaces it.
  */
 const groupConfigs = {
+  deadLetterTopic: 'errors.deadletterqueue.topic.name',
   fromBeginning: 'share.auto.offset.reset',
   isolationLevel: 'share.isolation.level',
   sessionTimeoutMs: 'share.session.timeout.ms',
@@ -85,6 +93,11 @@ const groupConfigs = {
 export function resolveShareOptions<K, V>(
   options: ShareConsumerOptions<K, V>,
 ): ResolvedShareOptions<K, V> {
+  for (const [name, config] of Object.entries(groupConfigs)) {
+    if (Reflect.get(options, name) === undefined) continue
+    throw invalid(`${name} must not be set on a share consumer: set the group config ${config}`)
+  }
+  checkOptions('kafka.shareConsumer', options)
   const { groupId, topics, rackId, onRecordError = 'release', renewLocks = true } = options
   checkNonEmpty('groupId', groupId)
   if (!Array.isArray(topics) || topics.length === 0 || !topics.every(isName)) {
@@ -100,16 +113,8 @@ export function resolveShareOptions<K, V>(
     if (options[name] === undefined || typeof options[name]?.deserialize === 'function') continue
     throw mustBe(name, 'a deserializer such as json()', options[name])
   }
-  for (const [name, config] of Object.entries(groupConfigs)) {
-    if (Reflect.get(options, name) === undefined) continue
-    throw invalid(`${name} must not be set on a share consumer: set the group config ${config}`)
-  }
   if (options.attempts !== undefined && !renewLocks) {
     throw invalid('renewLocks must not be false with attempts: a message stays locked between them')
-  }
-  if (options.attempts !== undefined && Reflect.get(options, 'deadLetterTopic') !== undefined) {
-    const advice = 'set the group config errors.deadletterqueue.topic.name'
-    throw invalid(`deadLetterTopic must not be set on a share consumer: ${advice}`)
   }
   return {
     groupId,

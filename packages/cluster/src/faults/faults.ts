@@ -1,6 +1,6 @@
 // Fault injection: lets a program test how it handles failures of its cluster.
 
-import { type Clock, ConfigError } from '@klamm/base/env'
+import { type Clock, ConfigError, checkOptions } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
 import { checkBrokerId, checkedOptions, checkText } from './checks.ts'
 import { type BrokerDisks, corruptDisk, type DiskCorruption } from './corrupt-disk.ts'
@@ -186,14 +186,18 @@ export class Faults {
    * Makes the broker `to` the leader of a partition, and resolves when that is done. If `to` is not
    * a replica yet, the partition is first reassigned so that `to` replaces the last replica.
    */
-  async moveLeader({ topic, partition = 0, to }: LeaderMove): Promise<void> {
+  async moveLeader(options: LeaderMove): Promise<void> {
+    checkOptions('faults.moveLeader', options)
+    const { topic, partition = 0, to } = options
     checkText('topic', topic)
     await using admin = this.#adminForMove(to)
     await moveLeader({ admin, clock: this.#options.clock }, { topic, partition, to })
   }
 
   /** Moves a group's coordinator to a broker, like `moveLeader`. The group need not exist. */
-  async moveCoordinator({ groupId, to }: CoordinatorMove): Promise<void> {
+  async moveCoordinator(options: CoordinatorMove): Promise<void> {
+    checkOptions('faults.moveCoordinator', options)
+    const { groupId, to } = options
     checkText('groupId', groupId)
     await using admin = this.#adminForMove(to)
     await moveCoordinator({ admin, clock: this.#options.clock }, groupId, to)

@@ -1,7 +1,7 @@
 // Reassigns partitions, either to balance load onto a new broker or to drain a broker that is being
 // removed. It uses only an admin client, so it works on any cluster.
 
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, checkOptions } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
@@ -32,6 +32,7 @@ export interface MoveOptions {
  * Balances replicas and leaders across the brokers. Resolves with the number of partitions moved.
  */
 export async function spreadPartitions(admin: Admin, options: MoveOptions = {}): Promise<number> {
+  checkOptions('spreadPartitions', options)
   const moves = planMoves({ ...(await placement(admin)), spread: true })
   await movePartitions(admin, moves, options)
   return moves.length
@@ -74,6 +75,7 @@ export async function emptyBroker(
   brokerId: number,
   options: MoveOptions = {},
 ): Promise<void> {
+  checkOptions('emptyBroker', options)
   for (;;) {
     const { brokers, away, partitions } = await placement(admin, brokerId)
     if (!partitions.some(({ replicas }) => replicas.includes(brokerId))) return
@@ -123,6 +125,7 @@ export async function movePartitions(
   moves: readonly PlacedPartition[],
   options: MoveOptions = {},
 ): Promise<void> {
+  checkOptions('movePartitions', options)
   const stuck = await withoutLeader(admin, moves)
   const isStuck = new Set(stuck)
   await moveOnlinePartitions(

@@ -2,7 +2,7 @@
 // to start one.
 
 import { nodeClock } from '@klamm/base/clock'
-import { ConfigError, simulatedClient } from '@klamm/base/env'
+import { ConfigError, checkOptions, simulatedClient } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
 import {
@@ -56,7 +56,8 @@ export function defaultBroker(): Promise<ServiceBroker>
 export async function defaultBroker(options?: DefaultBrokerOptions): Promise<ServiceBroker> {
   if (simulatedClient() !== undefined)
     throw new ConfigError('a simulated program has no default broker; use defaultClient()')
-  // Other keys are not checked, because programs pass this function as a callback.
+  // Programs also pass this function as a callback.
+  if (typeof options === 'object') checkOptions('defaultBroker', options)
   const isAllowed: unknown = options?.allowDevelopmentDirectory ?? true
   if (typeof isAllowed !== 'boolean')
     throw new ConfigError(`allowDevelopmentDirectory must be a boolean, got ${typeof isAllowed}`)

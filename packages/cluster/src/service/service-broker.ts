@@ -3,7 +3,7 @@
 
 import { randomInt } from 'node:crypto'
 import { isMainThread } from 'node:worker_threads'
-import { ConfigError, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
+import { ConfigError, checkOptions, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { ClientOwner, Kafka } from '@klamm/client'
 import { OpenClients } from '../clients/open-clients.ts'
@@ -212,7 +212,9 @@ export class ServiceBroker implements AsyncDisposable {
    *
    * A rejection does not stop the broker. It keeps trying to start until it is closed.
    */
-  async ready({ timeoutMs, signal }: ReadyOptions = {}): Promise<void> {
+  async ready(options: ReadyOptions = {}): Promise<void> {
+    checkOptions('broker.ready', options)
+    const { timeoutMs, signal } = options
     if (timeoutMs !== undefined) checkPositive('timeoutMs', timeoutMs)
     signal?.throwIfAborted()
     if (this.isClosed && !this.#isExiting) throw this.#closedError('wait for the broker')
@@ -276,6 +278,7 @@ export class ServiceBroker implements AsyncDisposable {
    * logs an error and sets `process.exitCode` to 75. Keep its data directory then.
    */
   async close(options: ServiceCloseOptions = {}): Promise<void> {
+    checkOptions('broker.close', options)
     const { timeoutMs, leave = false } = options
     if (timeoutMs !== undefined && timeoutMs !== 0) checkPositive('timeoutMs', timeoutMs)
     if (typeof leave !== 'boolean')

@@ -2,6 +2,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
+import { unknownOptionText } from '@klamm/base/options'
 import type { Kafka, KafkaOptions, PasswordSasl } from '@klamm/client'
 import type { SchemaRegistryAuth, SchemaRegistryOptions } from '@klamm/client/schema-registry'
 import type { Cluster, ServiceBroker } from '@klamm/cluster'
@@ -155,7 +156,7 @@ export function settingsOf(options: ConsoleOptions): Settings {
 function checkNamesAndFlags(options: ConsoleOptions): void {
   const unknown = Object.keys(options).find(name => !names.includes(name))
   if (unknown !== undefined) {
-    throw new ConfigError(`unknown console option '${unknown}'; valid options: ${names.join(', ')}`)
+    throw new ConfigError(unknownOptionText('the console', unknown, names))
   }
   for (const name of ['readOnly', 'faults'] as const) {
     const value = options[name]

@@ -2,6 +2,7 @@
 // default.
 
 import type { Logger } from '@klamm/base/env'
+import { checkOptions } from '@klamm/base/env'
 import { type CrashCount, countStart } from '../directory/crash-count.ts'
 import { defaultPort, ObserveServer } from '../metrics/http.ts'
 import type { RequestStates } from '../metrics/routes.ts'
@@ -19,8 +20,10 @@ export type StandaloneBroker = Pick<HostBroker, 'ids' | 'ready' | 'stop'>
  */
 export async function startHostBroker(
   settings: BrokerSettings,
-  { signal, onFailure }: { signal: AbortSignal; onFailure: (error: unknown) => void },
+  options: { signal: AbortSignal; onFailure: (error: unknown) => void },
 ): Promise<StandaloneBroker> {
+  checkOptions('startHostBroker', options)
+  const { signal, onFailure } = options
   const { brokerId = -1, listeners } = settings
   const log = nodeLogger(settings)
   if (listeners.length === 0)

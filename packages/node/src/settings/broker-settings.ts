@@ -1,7 +1,7 @@
 // Combines a broker's settings from its config file, the environment and the options of
 // `startBroker`, validates them and fills in the defaults.
 
-import { addressText, ConfigError } from '@klamm/base/env'
+import { addressText, ConfigError, checkOptions } from '@klamm/base/env'
 import type { LogLevel } from '@klamm/base/node'
 import { type ListenerPlan, type Tuning, tuningOf } from '@klamm/broker/config'
 import type { BackupOptions } from '../config/backup-option.ts'
@@ -85,6 +85,7 @@ interface CommonSettings extends Readonly<Tuning> {
  * format.
  */
 export function brokerSettings(sources: BrokerSources): BrokerSettings {
+  checkOptions('brokerSettings', sources)
   const values = startValues(sources)
   const schema = hasFixedIds(values, sources) ? fixedBrokerSchema() : brokerSchema
   // Zod's JIT compilation does not pay off for a single parse.

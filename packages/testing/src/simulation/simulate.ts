@@ -1,6 +1,6 @@
 // Runs a simulation many times, each time with a different seed.
 
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, checkOptions } from '@klamm/base/env'
 import { checkedDurationMs } from '@klamm/cluster/internal/faults/movable-clock'
 import { checkedConfig, unknownName } from '@klamm/node/config/config-names'
 import { Aim } from './aim.ts'
@@ -66,11 +66,12 @@ export async function simulate(
   options: SimulationOptions,
   body: (simulation: Simulation) => Promise<void>,
 ): Promise<void> {
+  checkOptions('simulate', options)
   const { seeds = 10, seed, brokers = 3, config = {}, faults, limit = '10m' } = options
   const { firstSeed = 1, replay, failReal } = options
   const { realTimeout = failReal || options.locks ? '1m' : undefined } = options
   const isAimed = options.aim !== false && (faults?.length !== 0 || Boolean(failReal))
-  checkOptions(options, isAimed)
+  checkValues(options, isAimed)
   const settings = {
     brokerCount: brokers,
     config: checkedConfig(config),
@@ -124,7 +125,7 @@ export async function simulate(
   else if (missesJob) warn('an interrupted job never ran again: wait for it with world.until')
 }
 
-function checkOptions(options: SimulationOptions, isAimed: boolean): void {
+function checkValues(options: SimulationOptions, isAimed: boolean): void {
   const { seeds = 1, seed, firstSeed = 1, brokers = 1, faults, replay } = options
   const { failReal = false, locks = false } = options
   if (replay !== undefined && !(typeof replay === 'string' && faultIds.test(replay)))

@@ -1,13 +1,12 @@
 // Waits for a queue to be idle, and for a job to reach a state. On a timeout, the error shows the
 // jobs that were still there, and what held them up.
 
-import { ConfigError, untilAborted } from '@klamm/base/env'
+import { ConfigError, checkOptions, untilAborted } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { JobDetails, JobInfo, JobState, Kafka, Queue, QueueSummary } from '@klamm/client'
 import { listSubscriptions, parseSubscriptionQueue, QueueInspector } from '@klamm/client/internal'
 import { checkText } from '@klamm/cluster/internal/faults/checks'
 import { unknownName } from '@klamm/node/config/config-names'
-import { checkOptionNames } from './option-names.ts'
 import { pollMs, type WaitOptions, withDeadline } from './waits.ts'
 
 export interface JobWaitTools {
@@ -33,7 +32,7 @@ export async function waitForIdle(
   options: WaitOptions = {},
 ): Promise<void> {
   const name = nameOf(queue)
-  checkOptionNames('waitForIdle', options, ['timeoutMs', 'signal'])
+  checkOptions('waitForIdle', options)
   const seen = { text: 'the queue could not be read' }
   const describe = (): string => `for queue '${name}' to be idle: ${seen.text}`
   await withClient(tools, options, describe, async (kafka, sleep) => {
@@ -67,7 +66,7 @@ export async function waitForJob(
   checkText('jobId', jobId)
   checkText('state', state)
   if (!states.includes(state)) throw new ConfigError(`state: ${unknownName(state, states)}`)
-  checkOptionNames('waitForJob', options, ['timeoutMs', 'signal'])
+  checkOptions('waitForJob', options)
   const seen = { text: 'the job could not be read' }
   const describe = (): string =>
     `for job '${jobId}' of queue '${name}' to be ${state}: ${seen.text}`

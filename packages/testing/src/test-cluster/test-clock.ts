@@ -2,10 +2,9 @@
 // in between. Only the wall time jumps for the clients and between the brokers, so whoever is alive
 // keeps its sessions and claims. See docs/internals/design/testing.md#the-clock-of-a-test-cluster.
 
-import { type Clock, ConfigError } from '@klamm/base/env'
+import { type Clock, ConfigError, checkOptions } from '@klamm/base/env'
 import type { Cluster } from '@klamm/cluster/internal/cluster'
 import { checkedDurationMs } from '@klamm/cluster/internal/faults/movable-clock'
-import { checkOptionNames } from './option-names.ts'
 import { WorkWatch } from './work-watch.ts'
 
 /** Options of `TestClock.advance`. */
@@ -68,7 +67,7 @@ class SkippingClock implements TestClock {
 
   async advance(duration: number | string, options: AdvanceOptions = {}): Promise<void> {
     const ms = checkedDurationMs(duration)
-    checkOptionNames('advance', options, ['waitMs'])
+    checkOptions('clock.advance', options)
     const { waitMs = defaultWaitMs } = options
     if (typeof waitMs !== 'number' || !(waitMs >= 0)) {
       throw new ConfigError(`waitMs must be a number of at least 0, got ${waitMs}`)

@@ -148,7 +148,7 @@ export function helpersOf(cluster: Cluster, names = { count: 0 }): Omit<TestHelp
     now: () => clock?.now() ?? nodeClock.wallMs(),
   }
   return {
-    close: ({ timeoutMs = defaultCloseMs } = {}) => close({ timeoutMs }),
+    close: ({ timeoutMs = defaultCloseMs, ...others } = {}) => close({ timeoutMs, ...others }),
     client(options) {
       const kafka = client(options)
       const consumer = kafka.consumer.bind(kafka)

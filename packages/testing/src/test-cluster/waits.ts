@@ -1,7 +1,7 @@
 // Waits for records to arrive in a topic, and for a consumer group to commit all of them. On a
 // timeout, the error describes how far the wait got.
 
-import { type Clock, ConfigError, TimeoutError } from '@klamm/base/env'
+import { type Clock, ConfigError, checkOptions, TimeoutError } from '@klamm/base/env'
 import type { Admin, Deserializer, Kafka, Message, TopicPartition } from '@klamm/client'
 import { checkPositive, checkText } from '@klamm/cluster/internal/faults/checks'
 
@@ -39,6 +39,7 @@ export async function waitForRecords<K = string, V = string>(
   topic: string,
   query: RecordQuery<K, V> = {},
 ): Promise<Message<K, V>[]> {
+  checkOptions('waitForRecords', query)
   const { count = 1, where } = query
   // K and V are string unless the caller passes a deserializer.
   const { key = utf8 as Deserializer<K>, value = utf8 as Deserializer<V> } = query
@@ -98,6 +99,7 @@ export async function waitForZeroLag(
   topics: string | readonly string[],
   options: WaitOptions = {},
 ): Promise<void> {
+  checkOptions('waitForZeroLag', options)
   checkText('groupId', groupId)
   const names = Array.isArray(topics) && topics.length > 0 ? topics : [topics]
   for (const name of names) checkText('topics', name)

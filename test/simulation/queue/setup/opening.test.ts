@@ -124,7 +124,7 @@ test(
         add({ limiter: false }),
         'limiter is not an option of a job; set it for the queue: kafka.queue(name, { limiter })',
       ],
-      [add({ dealy: 3 }), 'the options are delay, runAt,'],
+      [add({ dealy: 3 }), 'did you mean delay?'],
       [add({ delay: -1 }), 'delay must be a number of ms'],
       [
         add({ runAt: 'soon' }),

@@ -171,7 +171,7 @@ test('a job keeps the old branch for a step in the finally block of a failure th
 test.for<[Code, string]>([
   [step => step.patched(''), 'the name of a patch must'],
   [step => step.patched('p', false as never), 'the options of step.patched must'],
-  [step => step.patched('p', { enable: false } as PatchOptions), 'the options of step.patched'],
+  [step => step.patched('p', { enable: false } as PatchOptions), 'did you mean enabled?'],
   [step => step.run('a', () => step.patched('p')), "call step.patched('p') before it"],
 ])('a misuse fails the job at once (%#)', ([code, message]) =>
   withBuilds({}, async ({ deploy, add, job }) => {

@@ -13,6 +13,7 @@ import { NetworkEvents } from '../network-events.ts'
 import { brokersOf, openClient, type Shared } from '../options.ts'
 import { type RetryOptions, retried } from '../retries.ts'
 import { translated } from '../translation.ts'
+import { refusal } from '../unknown-options.ts'
 import * as acls from './acls.ts'
 import * as configs from './configs.ts'
 import * as groups from './groups.ts'
@@ -90,19 +91,31 @@ export class Admin {
    * KafkaJSAggregateError if a topic cannot be created for any other reason.
    */
   createTopics(request: topics.CreateTopicsRequest): Promise<boolean> {
-    return this.#callConnected(({ admin }) => topics.createTopics(admin, request))
+    return (
+      refusal('createTopics()', request) ??
+      this.#callConnected(({ admin }) => topics.createTopics(admin, request))
+    )
   }
 
   deleteTopics(request: topics.DeleteTopicsRequest): Promise<void> {
-    return this.#callConnected(({ admin }) => topics.deleteTopics(admin, request))
+    return (
+      refusal('deleteTopics()', request) ??
+      this.#callConnected(({ admin }) => topics.deleteTopics(admin, request))
+    )
   }
 
   createPartitions(request: topics.CreatePartitionsRequest): Promise<boolean> {
-    return this.#callConnected(({ admin }) => topics.createPartitions(admin, request))
+    return (
+      refusal('createPartitions()', request) ??
+      this.#callConnected(({ admin }) => topics.createPartitions(admin, request))
+    )
   }
 
   fetchTopicMetadata(query?: { topics?: string[] }): Promise<{ topics: topics.ITopicMetadata[] }> {
-    return this.#callConnected(({ admin }) => topics.fetchTopicMetadata(admin, query))
+    return (
+      refusal('fetchTopicMetadata()', query) ??
+      this.#callConnected(({ admin }) => topics.fetchTopicMetadata(admin, query))
+    )
   }
 
   fetchTopicOffsets(topic: string): Promise<topics.TopicPartitionEnds[]> {
@@ -123,35 +136,51 @@ export class Admin {
    * Rejects with KafkaJSDeleteTopicRecordsError if that fails for any partition.
    */
   deleteTopicRecords(request: partitions.DeleteTopicRecordsRequest): Promise<void> {
-    return this.#callConnected(({ admin }) => partitions.deleteTopicRecords(admin, request))
+    return (
+      refusal('deleteTopicRecords()', request) ??
+      this.#callConnected(({ admin }) => partitions.deleteTopicRecords(admin, request))
+    )
   }
 
   /** Resolves once the reassignments have started. Rejects with KafkaJSAggregateError. */
   alterPartitionReassignments(request: partitions.AlterReassignmentsRequest): Promise<void> {
-    return this.#callConnected(({ admin }) =>
-      partitions.alterPartitionReassignments(admin, request),
+    return (
+      refusal('alterPartitionReassignments()', request) ??
+      this.#callConnected(({ admin }) => partitions.alterPartitionReassignments(admin, request))
     )
   }
 
   listPartitionReassignments(
     query?: partitions.ListReassignmentsQuery,
   ): Promise<partitions.ListPartitionReassignmentsResponse> {
-    return this.#callConnected(({ admin }) => partitions.listPartitionReassignments(admin, query))
+    return (
+      refusal('listPartitionReassignments()', query) ??
+      this.#callConnected(({ admin }) => partitions.listPartitionReassignments(admin, query))
+    )
   }
 
   // Groups and their offsets
 
   /** Returns a group's committed offsets. The offset is -1 for a partition that has none. */
   fetchOffsets(query: groups.FetchOffsetsQuery): Promise<groups.FetchedOffsets[]> {
-    return this.#callConnected(({ admin }) => groups.fetchOffsets(admin, query))
+    return (
+      refusal('fetchOffsets()', query) ??
+      this.#callConnected(({ admin }) => groups.fetchOffsets(admin, query))
+    )
   }
 
   setOffsets(request: groups.SetOffsetsRequest): Promise<void> {
-    return this.#callConnected(({ admin }) => groups.setOffsets(admin, request))
+    return (
+      refusal('setOffsets()', request) ??
+      this.#callConnected(({ admin }) => groups.setOffsets(admin, request))
+    )
   }
 
   resetOffsets(request: groups.ResetOffsetsRequest): Promise<void> {
-    return this.#callConnected(({ admin }) => groups.resetOffsets(admin, request))
+    return (
+      refusal('resetOffsets()', request) ??
+      this.#callConnected(({ admin }) => groups.resetOffsets(admin, request))
+    )
   }
 
   listGroups(): Promise<{ groups: groups.GroupOverview[] }> {
@@ -170,24 +199,39 @@ export class Admin {
   // Configs, ACLs and the cluster
 
   describeConfigs(query: configs.DescribeConfigsQuery): Promise<configs.DescribeConfigResponse> {
-    return this.#callConnected(({ admin }) => configs.describeConfigs(admin, query))
+    return (
+      refusal('describeConfigs()', query) ??
+      this.#callConnected(({ admin }) => configs.describeConfigs(admin, query))
+    )
   }
 
   /** Configs that are not listed are unchanged. */
   alterConfigs(request: configs.AlterConfigsRequest): Promise<configs.AlterConfigsResponse> {
-    return this.#callConnected(({ admin }) => configs.alterConfigs(admin, request))
+    return (
+      refusal('alterConfigs()', request) ??
+      this.#callConnected(({ admin }) => configs.alterConfigs(admin, request))
+    )
   }
 
   createAcls(request: { acl: acls.AclEntry[] }): Promise<boolean> {
-    return this.#callConnected(({ core }) => acls.createAcls(core, request))
+    return (
+      refusal('createAcls()', request) ??
+      this.#callConnected(({ core }) => acls.createAcls(core, request))
+    )
   }
 
   describeAcls(filter: acls.AclFilter): Promise<acls.DescribeAclResponse> {
-    return this.#callConnected(({ core }) => acls.describeAcls(core, filter))
+    return (
+      refusal('describeAcls()', filter) ??
+      this.#callConnected(({ core }) => acls.describeAcls(core, filter))
+    )
   }
 
   deleteAcls(request: { filters: acls.AclFilter[] }): Promise<acls.DeleteAclResponse> {
-    return this.#callConnected(({ core }) => acls.deleteAcls(core, request))
+    return (
+      refusal('deleteAcls()', request) ??
+      this.#callConnected(({ core }) => acls.deleteAcls(core, request))
+    )
   }
 
   async describeCluster(): Promise<{

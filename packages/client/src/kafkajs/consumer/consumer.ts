@@ -19,7 +19,7 @@ import { NetworkEvents } from '../network-events.ts'
 import { brokersOf, openClient, type Shared } from '../options.ts'
 import { foreverMs, type RetryOptions, retried, totalBackoffMs } from '../retries.ts'
 import { asKafkaJsError, translated } from '../translation.ts'
-import { warnOfUnknownOptions } from '../unknown-options.ts'
+import { checkOptions } from '../unknown-options.ts'
 import { assignorOf, PartitionAssigners } from './assigners.ts'
 import { createCluster } from './cluster.ts'
 import { fetchObserver } from './consumer-events.ts'
@@ -120,12 +120,12 @@ export class Consumer {
    * disabled.
    */
   async subscribe(subscription: ConsumerSubscribeTopics | ConsumerSubscribeTopic): Promise<void> {
+    checkOptions('subscribe()', subscription as object)
     if (this.#session !== undefined) {
       throw new KafkaJSNonRetriableError(
         'cannot subscribe while the consumer is running: stop it first',
       )
     }
-    warnOfUnknownOptions(this.#logger, 'subscribe', subscription)
     const { fromBeginning } = subscription
     const topics = 'topics' in subscription ? subscription.topics : [subscription.topic]
     if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError('topics must be an array')
@@ -148,10 +148,10 @@ export class Consumer {
    * Starts consuming in the background. Resolves once joining the group has succeeded or failed.
    */
   async run(config: ConsumerRunConfig = {}): Promise<void> {
+    checkOptions('run()', config)
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
       throw new KafkaJSNonRetriableError('run requires an eachMessage or eachBatch handler')
     }
-    warnOfUnknownOptions(this.#logger, 'run', config)
     if (config.eachMessage && config.eachBatch)
       this.#logger.warn('run() ignores eachBatch, because it also has eachMessage')
     // Suppose that a message handler calls `stop` and then awaits `run`. The stopped consumer stays

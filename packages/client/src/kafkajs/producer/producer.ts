@@ -19,6 +19,7 @@ import { NetworkEvents } from '../network-events.ts'
 import { brokersOf, openClient, type Shared } from '../options.ts'
 import { type RetryOptions, retried, totalBackoffMs } from '../retries.ts'
 import { translated } from '../translation.ts'
+import { refusal } from '../unknown-options.ts'
 import { applyCustomPartitioner, type ICustomPartitioner, ownPartitioner } from './partitioners.ts'
 import type {
   ProducerBatch,
@@ -111,11 +112,14 @@ export class Producer implements Sender {
 
   send(record: ProducerRecord): Promise<RecordMetadata[]> {
     const { topic, messages, ...settings } = record
-    return this.#send({ ...settings, topicMessages: [{ topic, messages }] }, undefined)
+    return (
+      refusal('send()', record) ??
+      this.#send({ ...settings, topicMessages: [{ topic, messages }] }, undefined)
+    )
   }
 
   sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
-    return this.#send(batch, undefined)
+    return refusal('sendBatch()', batch) ?? this.#send(batch, undefined)
   }
 
   /** Begins a transaction. The first call fences earlier producers with the same id. */

@@ -6,6 +6,7 @@ import type { Transaction as OurTransaction } from '../../producer/transaction/t
 import type { Offsets } from '../consumer/run-config.ts'
 import { KafkaJSNonRetriableError, KafkaJSProtocolError } from '../errors.ts'
 import { translatedAfterRetries } from '../translation.ts'
+import { refusal } from '../unknown-options.ts'
 import type { ProducerBatch, RecordMetadata, Sender } from './sender.ts'
 
 /** An open transaction, as `Producer.transaction` returns it. */
@@ -41,8 +42,9 @@ export function kafkaJsTransaction(
       return sent
     })
   return {
-    sendBatch,
+    sendBatch: batch => refusal('sendBatch()', batch) ?? sendBatch(batch),
     send: ({ topic, messages, ...settings }) =>
+      refusal('send()', settings) ??
       sendBatch({ ...settings, topicMessages: [{ topic, messages }] }),
     sendOffsets: ({ consumerGroupId, topics }) =>
       whileActive(() => {

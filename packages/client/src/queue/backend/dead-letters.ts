@@ -1,7 +1,7 @@
 // The public `DeadLetters` class. It validates arguments and delegates to the queue's backend.
 
 import { invalid } from '../../errors.ts'
-import { formatValue } from '../../option-checks.ts'
+import { checkOptions, formatValue } from '../../option-checks.ts'
 import { limitOf } from '../options/options.ts'
 import type { DeadLetter, ListOptions } from '../types/types.ts'
 
@@ -37,11 +37,13 @@ export class DeadLetters<Data = unknown> {
    * once, even by concurrent or repeated calls.
    */
   async redrive(which: DeadLetterSelection): Promise<number> {
+    checkOptions('deadLetters.redrive', which as object)
     return await this.#source.redrive(selectedIds(which))
   }
 
   /** Discards the selected dead letters, and resolves with the number discarded. */
   async remove(which: DeadLetterSelection): Promise<number> {
+    checkOptions('deadLetters.remove', which as object)
     return await this.#source.remove(selectedIds(which))
   }
 }

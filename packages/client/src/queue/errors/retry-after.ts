@@ -1,7 +1,7 @@
 // `RetryAfterError` and `DelayedError`, by which a handler or a step chooses when it runs again.
 
 import { keepsAttemptKey, retryDelayKey, retryTimeKey } from '../../error-marks.ts'
-import { mustBe } from '../../option-checks.ts'
+import { checkOptions, mustBe } from '../../option-checks.ts'
 import { msOf } from '../common/durations.ts'
 import { yearMs } from '../common/limits.ts'
 import type { Duration } from '../types/duration-types.ts'
@@ -22,6 +22,7 @@ export class RetryAfterError extends Error {
     after: Duration | Date,
     options: { readonly message?: string | undefined; readonly cause?: unknown } = {},
   ) {
+    checkOptions('new RetryAfterError', options)
     const { when, mark } = parseDelay('the delay of a RetryAfterError', after)
     super(options.message ?? `retry after ${when}`, options)
     Object.assign(this, mark)

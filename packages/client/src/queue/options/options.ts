@@ -2,6 +2,7 @@
 // misspelled or BullMQ-only option would otherwise be silently ignored.
 
 import { Buffer } from 'node:buffer'
+import { unknownOptionText } from '@klamm/base/options'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
@@ -89,7 +90,7 @@ const advice: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Where these are known, they have no effect, so no message offers them. */
-const idleOptionNames = ['defaults', 'replay', ...idleWorkerOptionNames]
+const idleOptionNames = ['replay', ...idleWorkerOptionNames]
 
 /** Throws unless `options` is an object whose defined properties are all in `known`. */
 export function checkNames(
@@ -104,9 +105,9 @@ export function checkNames(
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue
     const isAdviceUseful = advises && !known.includes(`${name}Ms`) && advice.has(name)
-    const listed = known.filter(each => !idleOptionNames.includes(each)).join(', ')
-    const hint = isAdviceUseful ? advice.get(name) : `the options are ${listed}`
-    throw invalid(`${name} is not an option of ${where}; ${hint}`)
+    const listed = known.filter(each => !idleOptionNames.includes(each))
+    const hint = isAdviceUseful ? advice.get(name) : undefined
+    throw invalid(unknownOptionText(where, name, listed, hint))
   }
 }
 

@@ -3,6 +3,7 @@
 // import this file, so it imports almost nothing from the client.
 
 import type { Clock } from '@klamm/base/env'
+import { unknownOptionOf } from '@klamm/base/options'
 import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep } from '@klamm/protocol/jobs'
 import { formatValue } from '../../option-checks.ts'
@@ -496,9 +497,9 @@ function warnOfLatePatch(patch: string): void {
 function patchProblem(name: unknown, options: unknown): string | undefined {
   if (typeof name !== 'string' || name === '' || name.length > maxPatchLength)
     return `the name of a patch must have 1 to ${maxPatchLength} characters, got ${formatValue(name)}`
-  const { enabled = true, impliedBy = '', ...rest } = Object(options)
+  const { enabled = true, impliedBy = '' } = Object(options)
   const hasTypes = typeof enabled === 'boolean' && typeof impliedBy === 'string'
-  if (Object(options) === options && hasTypes && Object.keys(rest).length === 0) return undefined
+  if (Object(options) === options && hasTypes) return unknownOptionOf('step.patched', options)
   const rule = '{ enabled?: boolean, impliedBy?: string }'
   return `the options of step.patched must be ${rule}, got ${formatValue(options)}`
 }

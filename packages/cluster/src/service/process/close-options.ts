@@ -1,6 +1,7 @@
 // The options of `closeOnSignal`, and their checks.
 
 import { ConfigError } from '@klamm/base/env'
+import { unknownOptionText } from '@klamm/base/options'
 import type { Variables } from '@klamm/node/settings/broker-environment'
 import { checkPositive } from '../../faults/checks.ts'
 import type { Plan, Step } from '../core/events.ts'
@@ -76,7 +77,7 @@ export function checkCloseOptions(options: CloseOnSignalOptions): void {
     throw new ConfigError(`closeOnSignal takes an object with ${names}, got ${typeof options}`)
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(types, name))
-      throw new ConfigError(`closeOnSignal has no option ${name}; its options are ${names}`)
+      throw new ConfigError(unknownOptionText('closeOnSignal', name, Object.keys(types)))
     if (value !== undefined && name !== 'server' && typeof value !== types[name])
       throw new ConfigError(`${name} must be a ${types[name]}, got ${typeof value}`)
   }

@@ -103,7 +103,7 @@ test('a broker that is closed without a signal leaves no handler', () => {
 
 test.each([
   [() => {}, 'closeOnSignal takes an object with before, after'],
-  [{ befor() {} }, 'has no option befor'],
+  [{ befor() {} }, 'befor is not an option of closeOnSignal; did you mean before?'],
   [{ before: Promise.resolve() }, 'before must be a function, got object'],
   [{ server: Object.assign(() => {}, { listen() {} }) }, 'got an application'],
   [{ server: [Promise.resolve()] }, 'server must be a server of Node.js'],
