@@ -17,21 +17,40 @@ function olderLeader(findsJob: boolean): Disposable {
   })
 }
 
-test(
-  'a job that runs after failures gets the error of a missing result',
-  onStore(async kafka => {
-    using _ = olderLeader(true)
-    const queue = await kafka.queue('q', { attempts: 1 })
-    const { jobs } = await kafka.addFlow([
-      { ref: 'huge', queue },
-      { ref: 'sum', queue, dependsOn: ['huge'], onDependencyFailure: 'run' },
-    ])
-    queue.worker(async job =>
-      job.name === 'huge' ? 'x'.repeat(1_100_000) : (await job.dependencies()).huge?.error,
-    )
-    expect(await jobs.sum.waitUntilFinished()).toEqual(expect.any(String))
-  }),
-)
+for (const [onDependencyFailure, end] of [
+  ['run', 'completed'],
+  [undefined, 'dead'],
+] as const) {
+  test(
+    `with onDependencyFailure: ${onDependencyFailure}, a job that misses a result waits for the upgrade`,
+    onStore(async (kafka, world) => {
+      const queue = await kafka.queue('q', { attempts: 1 })
+      const { jobs } = await kafka.addFlow([
+        { ref: 'huge', queue },
+        {
+          ref: 'sum',
+          queue,
+          dependsOn: ['huge'],
+          ...(onDependencyFailure && { onDependencyFailure }),
+        },
+      ])
+      const errors: unknown[] = []
+      {
+        using _ = olderLeader(true)
+        queue.worker(async job => {
+          if (job.name === 'huge') return 'x'.repeat(1_100_000)
+          return errors.push((await job.dependencies()).huge?.error)
+        })
+        await world.clock.sleep(35_000)
+        expect(errors).toEqual([])
+        await expectCounts(world, queue, { delayed: 1 })
+      }
+      await world.clock.sleep(15_000)
+      expect((await queue.getJob(jobs.sum.id))?.state).toBe(end)
+      expect(errors).toEqual(end === 'completed' ? [expect.any(String)] : [])
+    }),
+  )
+}
 
 test(
   'a job whose dependencies the leader does not find waits for the upgrade, and uses no attempt',

@@ -25,7 +25,7 @@ import { sortedFlow } from './flow-graph.ts'
 import { abortedAdd, type StoreReceipt, withHeaders } from './job-adder.ts'
 import type { AnyStore, StoreHost } from './store-host.ts'
 
-/** How long a job waits before it asks again for dependencies that an older leader cannot find. */
+/** How long a job waits before it asks again for dependencies that an older leader cannot describe. */
 const upgradeWaitMs = 10_000
 
 export async function addFlow(
@@ -129,12 +129,12 @@ export async function dependenciesOf(
       isOlderLeader = true
       return leaders.query(partition, query)
     })
-    // An older leader does not say whether the job runs after failures.
-    const readsErrors = page.runsAfterFailure || isOlderLeader
     for (const stored of page.items) {
       const [ref, dependency] = await decoded(stored)
       // Only a job that runs after failures looks at `error`. Others would go on with undefined.
-      if (dependency.state === 'completed' && dependency.error && !readsErrors) {
+      if (dependency.state === 'completed' && dependency.error && !page.runsAfterFailure) {
+        // An older leader does not say whether the job runs after failures.
+        if (isOlderLeader) throw new DelayedError(upgradeWaitMs)
         const message = `the result of the dependency '${ref}' is missing: ${dependency.error}`
         throw new KafkaError('ERR_JOB_NOT_FOUND', message)
       }
