@@ -1,6 +1,12 @@
 // What is kept although a default limit has passed, what frees it, and what health says meanwhile.
 
-import { type FlowJob, type Kafka, type Queue, UnrecoverableError } from '@klamm/client'
+import {
+  DelayedError,
+  type FlowJob,
+  type Kafka,
+  type Queue,
+  UnrecoverableError,
+} from '@klamm/client'
 import type { JobQuery } from '@klamm/protocol/jobs'
 import { expect, onTestFinished, test } from 'vitest'
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
@@ -300,6 +306,43 @@ for (const [missed, waiting] of [
       await site.sleep(4 * 60_000)
       expect(seen).toHaveLength(waiting + 2)
       expect(seen.join()).not.toContain('missed')
+    },
+  )
+}
+
+for (const [missed, runs] of [
+  ['once', 1],
+  ['skip', 1],
+  ['all', 8],
+] as const) {
+  scene(
+    `a scheduler with missed: ${missed} keeps ${runs} runs while its handler asks to run later`,
+    async (kafka, site) => {
+      const queue = await kafka.queue('reports', { partitions: 1 })
+      let [isDown, sent] = [true, 0]
+      queue.worker(
+        async () => {
+          // Some ticks find the job active.
+          await site.sleep(25_000)
+          if (isDown) throw new DelayedError(20_000)
+          sent += 1
+        },
+        { concurrency: 10 },
+      )
+      await queue.upsertJobScheduler('report', { every: 60_000, missed }, { name: 'report' })
+      while ((await queue.getJobCounts()).active === 0) await site.sleep(1_000)
+      await site.sleep(5.5 * 60_000)
+      // A job that has run is not deleted as a missed one.
+      await queue.pause()
+      await site.sleep(2 * 60_000)
+      const { waiting, delayed, active } = await queue.getJobCounts()
+      expect(waiting + delayed + active).toBe(runs)
+      isDown = false
+      await queue.resume()
+      await site.sleep(28_000)
+      expect(sent).toBe(runs)
+      await site.sleep(2 * 60_000)
+      expect(sent).toBe(runs + 2)
     },
   )
 }

@@ -1,10 +1,11 @@
 // Applies a scheduler's option `missed` to the runs that it has added, but that could not start:
-// because no worker runs, the queue is paused, or it has a backlog (invariant JOB-63).
+// because no worker runs, the queue is paused or has a backlog, or the handler asks to run later
+// (invariant JOB-63).
 
 import type { SchedulerDefinition } from '@klamm/protocol/jobs'
 import { maxMissedTicks, maxTickDelayMs } from '../../cron/core/cron-ticks.ts'
 import { deleteFact, readFact, writeFact } from '../state/id-facts.ts'
-import { extrasOf, type Job, jobKey, readJob, saveJob } from '../state/job.ts'
+import { extrasOf, isFinal, type Job, jobKey, readJob, saveJob } from '../state/job.ts'
 import { isHeld } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { setTimer } from '../state/timers.ts'
@@ -23,6 +24,14 @@ function isUnstarted(job: Job | undefined): job is Job {
   return job?.start === 0 && (job.state === 'waiting' || isHeld(job))
 }
 
+/**
+ * A job that was put off counts while it is active too: it may ask again, and each tick during
+ * such a run would add one more job. An older leader leaves the flag on a finished job.
+ */
+function isOutstanding(job: Job | undefined): job is Job {
+  return job?.extras?.isPutOff ? !isFinal(job.state) : isUnstarted(job)
+}
+
 /** Whether a tick of the scheduler `id` adds a job. `last` is the one that it added before. */
 export function makesRoomForRun(
   store: Store,
@@ -30,7 +39,7 @@ export function makesRoomForRun(
   policy: Policy,
   last: Job | undefined,
 ): boolean {
-  if (!isUnstarted(last)) {
+  if (!isOutstanding(last)) {
     if (policy === 'all') deleteFact(store, 'backlog', id)
     return true
   }
@@ -38,7 +47,7 @@ export function makesRoomForRun(
   if (policy === 'once') return false
   // The count starts again once its first job has started, so a slow worker loses no run.
   const stored = readFact(store, 'backlog', id)
-  const isCurrent = stored !== undefined && isUnstarted(readJob(store, stored[0]))
+  const isCurrent = stored !== undefined && isOutstanding(readJob(store, stored[0]))
   const [first, count] = isCurrent ? stored : [last.number, 1]
   if (count >= maxMissedTicks) return false
   writeFact(store, 'backlog', id, [first, count + 1], store.nowMs + backlogMs)
@@ -54,7 +63,10 @@ export function watchRun(store: Store, policy: Policy, number: number): void {
   setTimer(store, store.nowMs + maxTickDelayMs, jobKey(number))
 }
 
-/** Deletes a late run, unless it only waits its turn: in a busy queue, none would start. */
+/**
+ * Deletes a late run, unless it only waits its turn: in a busy queue, none would start. A job that
+ * was put off stays, because its handler may have done part of the work.
+ */
 export function skipIfStalled(store: Store, job: Job): boolean {
   if (!isUnstarted(job)) return false
   if (!store.meta.isPaused && connectedWorkers(store).length > 0) return false

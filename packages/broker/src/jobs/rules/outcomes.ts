@@ -158,7 +158,8 @@ function endDelayedRun(store: Store, job: Job, { repeats }: JobOutcome & { is: '
   noteSurvival(job)
   setSuspicion(store, job, suspicions.none)
   // Its next run starts from the top, so it counts towards rate limits.
-  if (job.extras !== undefined) job.extras.hasSuspended = undefined
+  extrasOf(job).hasSuspended = undefined
+  extrasOf(job).isPutOff = true
   // Otherwise each replay would get the failure that has made the handler ask.
   if (repeats !== undefined && !isUndoing(job))
     repeatSteps(store, job, repeats, false, attemptsSeen(job))
@@ -296,6 +297,7 @@ export function recordFailure(store: Store, job: Job, { error, stack }: JobError
   noteInstance(store, job)
   extrasOf(job).hasSuspended = undefined
   extrasOf(job).attemptsBefore = undefined
+  extrasOf(job).isPutOff = undefined
   writeDetail(rows, job, detailKey(number, 'attempt', digits(start)), attempt)
   if (start > jobLimits.keptAttempts) {
     const kept = rows.under(detailKey(number, 'attempt'))

@@ -107,6 +107,8 @@ export interface Extras {
   readsResults?: true | undefined
   /** For the job of a scheduler with `missed: 'skip'`: when it is missed, unless it has started. */
   skipsAt?: number | undefined
+  /** Its handler has asked to run later, and it has not failed, suspended or finished since. */
+  isPutOff?: true | undefined
   /** Whether it runs although a dependency is dead or cancelled. */
   runsAfterFailure?: boolean | undefined
   /** The count and the length of its steps and signals, so that a limit needs no scan. */

@@ -252,6 +252,8 @@ function list(store: Store, job: Job): boolean {
     )
   if (job.extras?.holdRetry && !job.extras.stepHold?.error) job.extras.holdRetry = undefined
   if (holdRetryAt(job) !== never) setTimer(store, holdRetryAt(job), jobKey(number))
+  if (job.extras?.isPutOff && (state === 'suspended' || isFinal(state)))
+    job.extras.isPutOff = undefined
   if (job.extras?.isSetAside && state !== 'blocked') job.extras.isSetAside = undefined
   if (
     job.extras?.invalid &&
