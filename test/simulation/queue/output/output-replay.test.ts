@@ -274,6 +274,40 @@ test.each([false, true])('what a handler writes beside a step outlasts its retry
   })(),
 )
 
+test.each([
+  ['runs again', true],
+  ['runs again', false],
+  ['is stored', true],
+] as const)(
+  'a retry repeats no report before a step, made beside another that %s (awaited: %s)',
+  (other, isAwaited) =>
+    onStore(async (kafka, { clock }) => {
+      const queue = await kafka.queue('q', { ...quick, attempts: 5 })
+      let calls = 0
+      queue.worker(async (job, { step }) => {
+        const slow = async (): Promise<void> => {
+          await clock.sleep(1_000)
+          if (other === 'runs again' && calls < 3) throw new Error('not yet')
+        }
+        const announced = async (): Promise<void> => {
+          await clock.sleep(300)
+          for (const report of [job.write, job.log]) {
+            const sent = report('sending')
+            if (isAwaited) await sent
+          }
+          await step.run('send', () => {
+            if (++calls < 3) throw new Error('again')
+          })
+        }
+        await Promise.all([step.run('slow', slow), announced()])
+      })
+      const { id } = await queue.add('job', {})
+      expect(await textOf(queue, id)).toBe('sending')
+      expect((await queue.getJob(id))?.log).toHaveLength(1)
+      expect(calls).toBe(3)
+    })(),
+)
+
 test(
   "a job repeats no value that it wrote while a step's result was being stored",
   onStore(async (kafka, { clock }) => {

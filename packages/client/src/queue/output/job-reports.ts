@@ -22,7 +22,7 @@ interface Marks {
   readonly progress?: number | undefined
 }
 
-type Line = Omit<Written, 'text'>
+type Line = Pick<Written, 'hash'> & { place: WritePlace }
 type Value = Line & { readonly length: number }
 
 /** What is about to be sent to the store. */
@@ -102,6 +102,12 @@ export class JobReports {
     if (isBehind || position < until || (position === until && isPrompt)) return false
     this.#progress = position
     return true
+  }
+
+  /** The code that made the calls of this turn went on to a step, so a replay makes them too. */
+  markAsOwn(turn: number): void {
+    for (const call of [...this.#values, ...this.#lines])
+      if (call.place.turn === turn) call.place = { ...call.place, isBeside: false }
   }
 
   /**

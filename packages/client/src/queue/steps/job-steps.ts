@@ -148,6 +148,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   #begin(request: StepRequest): void {
     const { name } = request
     this.begun.delete(name)
+    if (request.turn !== undefined) this.output?.markAsOwn(request.turn)
     checkStep(request)
     if ('time' in request) warnOfSeconds(this.store.context, 'step.sleepUntil', request.time)
     this.run?.beginning()

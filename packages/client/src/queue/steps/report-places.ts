@@ -9,6 +9,9 @@ export class ReportPlaces {
   readonly #run: Run
   /** No ordinary await lies between the current code and a step's call or end. */
   #isAtStep = false
+  /** The `WritePlace.turn` of the current code, once it has reported something beside a step. */
+  #turn: number | undefined
+  #turns = 0
 
   constructor(run: Run) {
     this.#run = run
@@ -21,9 +24,18 @@ export class ReportPlaces {
     this.#isAtStep = true
   }
 
+  /** The handler calls a step. Returns the turn whose reports have thus proved to be its own. */
+  begun(): number | undefined {
+    const turn = this.#turn
+    this.#turn = undefined
+    this.atStep()
+    return turn
+  }
+
   /** Call in each turn too, because a virtual clock lacks `afterMicrotasks`. */
   readonly leave = (): void => {
     this.#isAtStep = false
+    this.#turn = undefined
   }
 
   /** Completes the place of a call outside steps, and sends it. */
@@ -33,16 +45,29 @@ export class ReportPlaces {
     // A step that the handler has yet to await might as well be open.
     const mayBeOpen = isConcurrent || unawaited.unobserved.size > 0
     const isLoose = mayBeOpen && !this.#isAtStep && !place.isBehind
+    const isBeside = isLoose && this.runningFunctions > 0
+    const turn = isBeside ? (this.#turn ?? ++this.#turns) : undefined
     const sent = send({
       ...place,
       isPrompt: turns.isReacting && this.#isAtStep,
       isConcurrent,
       isLoose,
-      isBeside: isLoose && this.runningFunctions > 0,
+      isBeside,
+      turn,
       // An ordinary await can move a stored call past further ends, and may end in the turn of one.
       mayBeBehind: true,
     })
     if (!isLoose) sent.then(this.atStep, this.atStep)
+    if (turn !== undefined) {
+      const enter = (): void => this.#enter(turn)
+      enter()
+      sent.then(enter, enter)
+    }
     return sent
+  }
+
+  #enter(turn: number): void {
+    if (this.#turn === undefined) this.#run.clock.afterMicrotasks?.(this.leave)
+    this.#turn = turn
   }
 }

@@ -10,8 +10,10 @@ import type { ErrorList, ReplayOptions } from '../types/replay-types.ts'
 import type { Job } from '../types/types.ts'
 
 /** The arguments are the user's, and not validated yet. */
-export type StepRequest = StepStart &
-  (
+export type StepRequest = StepStart & {
+  /** The `WritePlace.turn` in which the handler has called the step. */
+  turn?: number
+} & (
     | { readonly kind: 'run'; readonly options: StepOptions | undefined }
     | { readonly kind: 'sleep'; readonly ms: number }
     | { readonly kind: 'sleep'; readonly time: Date | number }
