@@ -69,7 +69,10 @@ async function firstChoice<Options extends GlobalOptions>(
   if (dataDirectory !== undefined) {
     const { peerPortOf } = await import('@klamm/cluster/internal/service/sharing/owner-address')
     const { address, portSecret } = await peerPortOf(dataDirectory, timeout * 1_000)
-    return { ...options, brokers: address, peers: { ...peers, portSecret } }
+    if (portSecret === undefined) return { ...options, brokers: address, peers }
+    // A private broker has no peer credentials, so any in the environment are another cluster's.
+    const own = { addresses: peers.addresses, tls: undefined, source: undefined, portSecret }
+    return { ...options, brokers: address, peers: own }
   }
   const brokers = hasAddress ? options.brokers : peers.addresses.map(addressText).join(',')
   return { ...options, brokers, peers }

@@ -44,6 +44,13 @@ test('the directory gives access, and the port alone does not', async () => {
   expect(statSync(join(dataDirectory, '.klamm.owner')).mode & 0o777).toBe(0o600)
 })
 
+test("another cluster's secret in the environment does not lock out the directory's owner", async () => {
+  const { dataDirectory } = await start('other-secret')
+  const args = [bundledCommand, 'queue', 'ls', '--data-directory', dataDirectory]
+  const env = { ...process.env, KLAMM_PEERS_SECRET: 'x'.repeat(32) }
+  expect((await execute(process.execPath, args, { env })).stdout).toContain('mail')
+})
+
 test('allowUnauthenticated opens the port', async () => {
   const { address } = await start('open', { allowUnauthenticated: true })
   expect(await queuesAt(address)).toEqual(['mail'])
