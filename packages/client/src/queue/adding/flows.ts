@@ -25,7 +25,7 @@ import { sortedFlow } from './flow-graph.ts'
 import { abortedAdd, type StoreReceipt, withHeaders } from './job-adder.ts'
 import type { AnyStore, StoreHost } from './store-host.ts'
 
-/** How long a job waits before it asks again for dependencies that an older leader cannot describe. */
+/** How long a job waits before it asks again for dependencies that an older leader cannot give. */
 const upgradeWaitMs = 10_000
 
 export async function addFlow(
