@@ -36,6 +36,8 @@ export class Appended implements HeldBatch {
    */
   bytes: Uint8Array
   readonly sizeInBytes: number
+  /** Set by the tail cache if the batch keeps a much larger buffer in memory. */
+  sharedBuffer: ArrayBufferLike | undefined
   isDurable = false
   /**
    * Every write in the write queue has a serial number. If a truncation or a log deletion removed

@@ -18,7 +18,7 @@ const standaloneBatchBytes = 16 * 1024
  * batches of other logs. One full batch at Kafka's default batch.size of 16 KiB is enough to reach
  * this size.
  */
-const unsharedValueBytes = 14 * 1024
+export const unsharedValueBytes = 14 * 1024
 /**
  * Small batches are packed together into LMDB values of at most this size. `own` applies if the
  * batches all belong to one log, `shared` if they belong to several logs.
