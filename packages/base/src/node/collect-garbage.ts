@@ -6,7 +6,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { MessageChannel } from 'node:worker_threads'
 import { isBun } from './is-bun.ts'
-import { setTimeout, type Timeout } from './real-time.ts'
+import { setImmediate, setTimeout, type Timeout } from './real-time.ts'
 
 let collector = globalThis.gc
 
@@ -25,6 +25,14 @@ export function collectGarbage({ shrinks }: { readonly shrinks: boolean }): void
   }
   if (shrinks) collector?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
   else collector?.()
+}
+
+/** Resolves when the memory of all unreachable buffers is free, also of those from addons. */
+export async function freeDeadBuffers(): Promise<void> {
+  // V8 frees buffers in the background, and waits for that when the next collection starts.
+  for (let i = 0; i < 2; i++) collectGarbage({ shrinks: false })
+  // Node runs the finalizers of addons in a later turn.
+  await new Promise<void>(resolve => setImmediate(resolve))
 }
 
 /** V8 starts marking when buffers have grown by 64 MiB since its last full collection. */

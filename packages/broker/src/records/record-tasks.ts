@@ -2,6 +2,7 @@
 // stored batch by timestamp. Tasks and results are plain data, so the same function runs both on
 // the event loop (with a limit on CPU cost) and in a worker thread.
 
+import { freeDeadBuffers } from '@klamm/base/collect-garbage'
 import {
   type BatchHeader,
   batchHeaderBytes,
@@ -119,6 +120,19 @@ export function runRecordTask<T extends RecordTask>(
   meter.output?.free()
   const { costBytes, decompressedBytes } = meter
   return { outcome: outcome as TaskOutcome<T> | undefined, costBytes, decompressedBytes }
+}
+
+/** After this much decompression, a collection in the thread's small heap adds little time. */
+const collectAfterBytes = 16 * 1024 * 1024
+
+/**
+ * `runRecordTask` for the worker thread. The codecs leave output that only V8 can free, also when
+ * they give up at the size limit. V8 would let that of several batches pile up.
+ */
+export async function runInThread<T extends RecordTask>(task: T): Promise<TaskResult<T>> {
+  const result = runRecordTask(task)
+  if (result.decompressedBytes >= collectAfterBytes) await freeDeadBuffers()
+  return result
 }
 
 function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTask> | undefined {

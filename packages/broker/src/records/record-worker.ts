@@ -20,7 +20,7 @@ export class PooledRecordWorker implements RecordWorker {
     // Copy the batch first: it is a view into the request buffer, and posting a view to the thread
     // would copy that whole buffer.
     const batch = new Uint8Array(task.batch)
-    return this.#thread.run('runRecordTask', { ...task, batch }, [batch.buffer])
+    return this.#thread.run('runInThread', { ...task, batch }, [batch.buffer])
   }
 
   [Symbol.asyncDispose](): Promise<void> {
