@@ -10,8 +10,14 @@ import { type FileRange, TreeReader } from './tree-reader.ts'
 
 /** Values this close share a read. A log's consecutive ones are apart by padding and a leaf. */
 const maxGapBytes = 8 * 1024
-/** The largest read of a cloud volume. Linux also shortens advice that is much longer. */
+/** The largest read of a cloud volume. */
 const maxReadBytes = 256 * 1024
+/**
+ * Linux drops the rest of advice that is longer than the disk's read-ahead and its largest request.
+ * On some disks, that is the default read-ahead of 128 KiB.
+ */
+const maxAdviceBytes = 128 * 1024
+const pageBytes = 4_096
 
 const scratch = uninitialized(maxReadBytes)
 
@@ -32,7 +38,12 @@ export function loadParts(file: ReadableFile, parts: readonly Omit<ValuePart, 'n
         [],
     )
     const reads = readsOf(found)
-    for (const { start, end } of reads) cache?.willNeed(file.descriptor, start, end - start)
+    for (const { start, end } of reads) {
+      // The kernel counts whole pages.
+      for (let at = start - (start % pageBytes); at < end; at += maxAdviceBytes) {
+        cache?.willNeed(file.descriptor, at, Math.min(maxAdviceBytes, end - at))
+      }
+    }
     return reads
   }
   if (cache !== undefined) request(({ key }) => reader.locateLeaf(key))
