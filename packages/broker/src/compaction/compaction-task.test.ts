@@ -54,9 +54,10 @@ async function compacting(
     settings: () => settings,
     onFailure: error => failures.push(error),
   })
-  const produce = (key: string, value: string, producer = {}) => {
-    const options = { acks: 1, origin: 'client', zstdIsAllowed: true, wallMs: 1_000 } as const
-    const batch = batchOf({ key, values: [value], ...producer })
+  const produce = (key: string, value: string | null, producer = {}) => {
+    const wallMs = clock.wallMs() - 1_000
+    const options = { acks: 1, origin: 'client', zstdIsAllowed: true, wallMs } as const
+    const batch = batchOf({ key, values: [value], timestamp: wallMs, ...producer })
     expect(appendProduced(partition, batch, options).error).toBe('NONE')
   }
   /** Advances the clock through one complete compaction round. */
@@ -231,4 +232,25 @@ test('a timestamp in the far future does not stop compaction', async () => {
   for (let i = 0; i < 3; i++) replica.produce('k', `${i}`)
   expect(await replica.round()).toEqual(['2 k=1', '3 k=2'])
   await replica.task[Symbol.asyncDispose]()
+})
+
+test('with default configs, a value goes a week after a tombstone that ends the log', async () => {
+  const replica = await compacting({ 'cleanup.policy': 'compact' })
+  const { clock, partition, settings, task, failures, produce, round } = replica
+  // Each pass takes only a few keys.
+  settings.keyBytes = KeyOffsets.bytesFor(2)
+  const others = Array.from({ length: 12 }, (_, i) => `${i + 1} k${i}=v`)
+  produce('ann', 'secret')
+  for (const i of others.keys()) produce(`k${i}`, 'v')
+  produce('ann', null)
+  clock.wallNowMs += 6 * 86_400_000
+  expect(await round()).toContain('0 ann=secret')
+  clock.wallNowMs += 2 * 86_400_000
+  await round()
+  expect(await round()).toEqual([...others, '13 ann='])
+  produce('bob', 'v')
+  clock.wallNowMs += 8 * 86_400_000
+  expect(await round()).toEqual([...others, '14 bob=v'])
+  expect([partition.log.logEndOffset, failures]).toEqual([15, []])
+  await task[Symbol.asyncDispose]()
 })

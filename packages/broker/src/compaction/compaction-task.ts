@@ -67,6 +67,8 @@ export interface Piece {
 export class CompactionTask implements AsyncDisposable {
   readonly #options: CompactionOptions
   readonly #scope: TaskScope
+  /** See `CompactableLog.compactedMs`. */
+  readonly #compactedMs = new WeakMap<Partition, number>()
 
   private constructor(options: CompactionOptions) {
     this.#options = options
@@ -113,7 +115,9 @@ export class CompactionTask implements AsyncDisposable {
       for (const partition of due) {
         // Plan again, because this log may have changed while other logs were compacted.
         const plan = await this.#plan(partition, signal)
-        if (plan !== undefined && (await this.#compact(plan, signal))) compacted.push(partition)
+        if (plan === undefined || !(await this.#compact(plan, signal))) continue
+        if (plan.isPartial !== true) this.#compactedMs.set(partition, clock.wallMs())
+        compacted.push(partition)
       }
     } while (compacted.length > 0)
   }
@@ -142,9 +146,10 @@ export class CompactionTask implements AsyncDisposable {
       {
         logStartOffset,
         cleanEndOffset: log.cleanEndOffset,
-        lastStableOffset: Math.min(partition.lastStableOffset, endOffset),
+        lastStableOffset: Math.min(partition.lastStableOffset, endOffset, log.durableEndOffset),
         sizeBytes: log.sizeBytes,
         openedMs: log.openedMs,
+        compactedMs: this.#compactedMs.get(partition),
         bytesBefore: offset => log.bytesBefore(offset),
         mayRead: () => log.allowance.mayRead(),
         batches: (from, to) => log.batches(from, to),

@@ -380,8 +380,8 @@ export const topicConfigs = {
     synonyms: ['log.roll.ms', 'log.roll.hours'],
     doc:
       'Compaction skips a record if the record is younger than this and also lies ' +
-      'within the last segment.bytes bytes of the log. It always skips the newest batch, ' +
-      'whose records replace older ones only after another batch is appended.',
+      'within the last segment.bytes bytes of the log. The newest batch waits for another ' +
+      'batch, or for max.compaction.lag.ms, or a week.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',

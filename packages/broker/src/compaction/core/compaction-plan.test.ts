@@ -3,7 +3,8 @@
 import { expect, test } from 'vitest'
 import { type CompactableBatch, type CompactionLimits, compactionPlan } from './compaction-plan.ts'
 
-const nowMs = 1_000_000
+const dayMs = 86_400_000
+const nowMs = 100 * dayMs
 
 /** Limits under which everything but the last batch is compacted immediately. */
 const eager: CompactionLimits = {
@@ -20,6 +21,7 @@ interface Facts {
   readonly lastStableOffset?: number
   readonly logStartOffset?: number
   readonly maxRecords?: number
+  readonly compactedAgoMs?: number
 }
 
 /** Plans the compaction of a log whose batches have ten records and 100 bytes each. */
@@ -40,6 +42,7 @@ function planned(limits: Partial<CompactionLimits>, facts: Facts) {
   }
   const log = {
     openedMs: 0,
+    compactedMs: facts.compactedAgoMs && nowMs - facts.compactedAgoMs,
     logStartOffset,
     cleanEndOffset,
     lastStableOffset: facts.lastStableOffset ?? all.length * 10,
@@ -56,7 +59,7 @@ function planned(limits: Partial<CompactionLimits>, facts: Facts) {
 
 const old = [900, 800, 700, 600, 500]
 
-test('compacts everything but the last batch, which determines the log end offset', () => {
+test('compacts everything but a recent last batch', () => {
   const plan = { dirtyOffset: 0, endOffset: 40, recordCount: 40, dirtyRatio: 1 }
   expect(planned({}, { agesMs: old })).toEqual(plan)
   expect(planned({}, { agesMs: [900] })).toBeUndefined()
@@ -96,6 +99,20 @@ test('honours min.compaction.lag.ms and max.compaction.lag.ms', () => {
   expect(planned({ ...waiting, maxCompactionLagMs: 650 }, facts)?.endOffset).toBe(30)
 })
 
+test('a batch of over a week is compacted, also the last one and below the dirty ratio', () => {
+  const limits = { minCleanableDirtyRatio: 0.9, segmentBytes: 1_000, segmentMs: 7 * dayMs }
+  const endOf = (lastDays: number, more = {}, compactedAgoMs = 2 * dayMs) => {
+    const agesMs = [20, 20, lastDays].map(days => days * dayMs)
+    return planned({ ...limits, ...more }, { agesMs, cleanEndOffset: 20, compactedAgoMs })
+      ?.endOffset
+  }
+  expect([endOf(6.9), endOf(7.1), endOf(-400)]).toEqual([undefined, 30, 30])
+  expect(endOf(2, { maxCompactionLagMs: dayMs }, 1)).toBe(30)
+  expect(endOf(8, {}, dayMs - 1)).toBeUndefined()
+  expect(endOf(8, { segmentMs: 9 * dayMs })).toBeUndefined()
+  expect(endOf(8, { minCompactionLagMs: 9 * dayMs })).toBeUndefined()
+})
+
 test('plans at most maxRecords records per pass, but at least one batch', () => {
   expect(planned({}, { agesMs: old, maxRecords: 25 })?.endOffset).toBe(20)
   expect(planned({}, { agesMs: old, maxRecords: 1 })?.endOffset).toBe(10)
@@ -108,7 +125,7 @@ test('treats the whole log as dirty if it starts after the clean end offset', ()
 
 test('a long log is planned in steps', () => {
   const count = 50_000
-  const batch = { maxTimestamp: 0, attributes: 0, recordCount: 1, sizeInBytes: 100 }
+  const batch = { maxTimestamp: nowMs - 1, attributes: 0, recordCount: 1, sizeInBytes: 100 }
   const log = {
     ...{ logStartOffset: 0, cleanEndOffset: 0, lastStableOffset: count, openedMs: 0 },
     sizeBytes: count * 100,

@@ -1,5 +1,6 @@
-// Decides whether to compact a log, and up to which offset. As in Kafka, the newest part is never
-// compacted, and compaction waits until enough of the log is dirty.
+// Decides whether to compact a log, and up to which offset. As in Kafka, the newest part is not
+// compacted, and compaction waits until enough of the log is dirty. Unlike in Kafka, that wait has a
+// limit by default, so that a deleted value does not stay in a log that gets few writes.
 
 import { maxRecordCountOf } from '@klamm/protocol/batch-header'
 import { batchTimeOf } from '../../log/core/append-time.ts'
@@ -12,6 +13,13 @@ const maxClockSkewMs = 3_600_000
  * few ms.
  */
 const batchesPerStep = 20_000
+
+/**
+ * A dirty batch is stale after a week, or after segment.ms if that is longer. It is then compacted
+ * whatever the dirty ratio, but only a day after the last compaction: records that arrive with old
+ * timestamps would otherwise have the whole log read again and again.
+ */
+const stale = { afterMs: 7 * 86_400_000, pauseMs: 86_400_000 }
 
 export interface CompactionLimits {
   /** Minimum time that a record stays uncompacted. */
@@ -37,6 +45,8 @@ export interface CompactableLog {
   readonly sizeBytes: number
   /** Wall time at which the log was opened. */
   readonly openedMs: number
+  /** Wall time of the last compaction since then that left nothing due. */
+  readonly compactedMs?: number | undefined
   /** Total size of the batches that end before `offset`. */
   bytesBefore(offset: number): number
   /** False if the event loop has waited long enough for the disk. */
@@ -68,6 +78,8 @@ export interface CompactionPlan {
   readonly recordCount: number
   /** The fraction of bytes that were never compacted, among all bytes before `endOffset`. */
   readonly dirtyRatio: number
+  /** Set if `maxRecords` has left due batches for the next plan. */
+  readonly isPartial?: true
 }
 
 /**
@@ -85,7 +97,7 @@ export function* compactionPlan(
 ): Generator<void, CompactionPlan | undefined> {
   const dirtyOffset = Math.max(log.cleanEndOffset, log.logStartOffset)
   let [endOffset, dirtyBytes, recordCount] = [dirtyOffset, 0, 0]
-  let isOverdue = false
+  let [isOverdue, isPartial] = [false, false]
   // The age of a batch is unknown if the batch has neither a timestamp nor an append time. Such a
   // batch may have been written just before the log was opened. So treat the batch as old only
   // after the log has been open for min.compaction.lag.ms.
@@ -107,13 +119,15 @@ export function* compactionPlan(
     if (isYoung && bytesFromHere <= limits.segmentBytes) break
     const isProtected = limits.minCompactionLagMs > 0 && ageMs < limits.minCompactionLagMs
     if (isProtected || lastOffset >= log.lastStableOffset) break
-    // Exclude the last batch from compaction: followers and consumers learn the log's end from it.
-    if (bytesFromHere <= sizeInBytes) break
+    const isLate = ageMs > limits.maxCompactionLagMs || isStale(log, limits, ageMs, wallMs)
+    // Like Kafka's active segment, the last batch waits for a successor.
+    if (bytesFromHere <= sizeInBytes && !isLate) break
     // We size the table of record keys from the record counts. A corrupt batch may claim more
     // records than its size allows. No keys can be read from such a batch, so do not count it.
     const keyCount = batch.recordCount <= maxRecordCountOf(batch) ? batch.recordCount : 0
-    if (recordCount > 0 && recordCount + keyCount > maxRecords) break
-    isOverdue ||= ageMs > limits.maxCompactionLagMs
+    isPartial = recordCount > 0 && recordCount + keyCount > maxRecords
+    if (isPartial) break
+    isOverdue ||= isLate
     endOffset = lastOffset + 1
     dirtyBytes += sizeInBytes
     recordCount += keyCount
@@ -121,7 +135,18 @@ export function* compactionPlan(
   if (dirtyBytes === 0) return undefined
   const dirtyRatio = dirtyBytes / ((cleanBytes ?? 0) + dirtyBytes)
   if (dirtyRatio < limits.minCleanableDirtyRatio && !isOverdue) return undefined
-  return { dirtyOffset, endOffset, recordCount, dirtyRatio }
+  return { dirtyOffset, endOffset, recordCount, dirtyRatio, ...(isPartial && { isPartial }) }
+}
+
+function isStale(
+  { compactedMs }: CompactableLog,
+  { segmentMs }: CompactionLimits,
+  ageMs: number,
+  wallMs: number,
+): boolean {
+  // A timestamp far in the future must not keep a deleted value either.
+  if (Math.abs(ageMs) < Math.max(stale.afterMs, segmentMs)) return false
+  return compactedMs === undefined || Math.abs(wallMs - compactedMs) >= stale.pauseMs
 }
 
 /**
