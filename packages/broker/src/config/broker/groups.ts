@@ -214,7 +214,9 @@ export const groupsConfigs = {
     default: '10080',
     min: 1,
     update: 'clusterWide',
-    doc: 'How long committed offsets are kept after their group stops using them.',
+    doc:
+      'How long committed offsets are kept after their group stops using them. ' +
+      'Unless it is set, they stay until memory is short.',
   },
   'offsets.topic.compression.codec': { type: 'int', default: '0', ignored: true },
   'offsets.topic.num.partitions': {

@@ -8,12 +8,14 @@ import type { GroupContext, Topic } from './core/context.ts'
 export class ImageContext implements GroupContext {
   readonly runId: string | undefined
   readonly consumerProtocol = consumerProtocol
+  readonly memoryFraction: () => number
   readonly #image: () => MetadataImage
   /** The metadata image for which `#version` was last brought up to date. */
   #seen: MetadataImage | undefined
   #version = 0
 
-  constructor(image: () => MetadataImage, runId: string | undefined) {
+  constructor(image: () => MetadataImage, runId: string | undefined, memoryFraction = () => 0) {
+    this.memoryFraction = memoryFraction
     this.#image = image
     this.runId = runId
   }

@@ -13,7 +13,7 @@ import type {
 import type { GroupChange } from './core/effects.ts'
 import { topicKey } from './core/effects.ts'
 import { Groups } from './core/groups.ts'
-import { missedDeletions } from './core/offset-decisions.ts'
+import { missedDeletions, stretch } from './core/offset-decisions.ts'
 import type {
   CommitOperation,
   GroupOperation,
@@ -66,6 +66,8 @@ const maxMemberNameLength = 10_000
  */
 const fullFraction = 0.9
 
+const warningPauseMs = 86_400_000
+
 export class GroupService implements GroupCoordinator, AsyncDisposable {
   readonly runtime: CoordinatorRuntime<
     Groups,
@@ -76,12 +78,13 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
   >
   readonly #options: GroupServiceOptions
   #config: GroupConfig
+  #warnsFromMs = Number.NEGATIVE_INFINITY
 
   constructor(options: GroupServiceOptions) {
     this.#options = options
     this.#config = options.config
     const topicIdOf = (topic: string) => options.image().topics.byName(topic)?.id
-    const context = new ImageContext(options.image, options.runId)
+    const context = new ImageContext(options.image, options.runId, () => this.#memoryFraction())
     const patterns = new PatternResolver({
       image: options.image,
       metadataVersion: () => context.metadataVersion(),
@@ -293,6 +296,21 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
       isFull: usedBytes >= limitBytes * fullFraction,
       storableBytes: Math.max(0, limitBytes - usedBytes),
     }
+  }
+
+  /** Called by each check for expired offsets, while their retention is the default. */
+  #memoryFraction(): number {
+    const { usedBytes, limitBytes } = this.runtime.memory('groups', groups => groups.retainedBytes)
+    const fraction = limitBytes > 0 ? usedBytes / limitBytes : 0
+    const { clock, log } = this.#options.env
+    if (fraction > stretch.from && clock.monotonicMs() >= this.#warnsFromMs) {
+      this.#warnsFromMs = clock.monotonicMs() + warningPauseMs
+      const message =
+        'groups use over half of their memory, so the offsets of those that have been stopped ' +
+        'longest expire: delete unused groups, or set offsets.retention.minutes'
+      log.warn(message, { usedBytes, limitBytes })
+    }
+    return fraction
   }
 
   #run<Reply>(

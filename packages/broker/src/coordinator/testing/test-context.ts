@@ -8,6 +8,7 @@ export class TestContext implements GroupContext {
   /** Group id → its configs. */
   readonly overrides = new Map<string, ReadonlyMap<string, string>>()
   runId: string | undefined
+  memoryFraction = (): number => 0
   readonly #topics = new Map<string, Topic>()
   #version = 0
 

@@ -84,7 +84,8 @@ export function createTransactions(
 function groupConfigOn(clock: Clock, layers: BrokerLayers): ReturnType<typeof groupConfig> {
   const config = groupConfig(layers)
   const isDefault = configuredValue('offsets.retention.minutes', layers) === undefined
-  return isDefault ? withoutSkippedTime(config, 'offsetsRetentionMs', clock) : config
+  if (!isDefault) return config
+  return withoutSkippedTime({ ...config, keepsOffsets: true }, 'offsetsRetentionMs', clock)
 }
 
 /** Makes a retention grow by the time that a test cluster skips; see `Clock.skippedMs`. */

@@ -46,6 +46,8 @@ export interface GroupContext {
   metadataVersion(): number
   topicByName(name: string): Topic | undefined
   topicById(topicId: string): Topic | undefined
+  /** The used fraction of the broker's memory for groups and offsets. */
+  memoryFraction(): number
   /** The configs that were set for one group, by name. */
   overridesOf(groupId: string): ReadonlyMap<string, string>
 }

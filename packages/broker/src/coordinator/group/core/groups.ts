@@ -33,6 +33,11 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
   readonly table = new GroupTable()
   readonly offsets = new Offsets()
   readonly #context: GroupContext
+  /**
+   * Includes every group that has no offset, or one with an expiry time of its own. With an
+   * unlimited retention only those can expire, so the other stopped groups cost no time.
+   */
+  readonly #expirable = new Set<string>()
   #config: GroupConfig
 
   constructor(config: GroupConfig, context: GroupContext) {
@@ -78,6 +83,8 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
     } else if (record.kind === 'offsetCommit' || record.kind === 'offsetTombstone') {
       this.offsets.replay(record)
     } else this.table.replay(record)
+    const isLasting = record.kind === 'offsetCommit' && record.value.expireWallMs === undefined
+    if (!isLasting) this.#mayExpire(record.groupId)
   }
 
   committed(record: GroupRecord, at: Instant, producer?: Producer): GroupOutcome {
@@ -98,6 +105,8 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
 
   apply(change: GroupChange): void {
     this.table.apply(change)
+    if (change.kind === 'groupChanged') this.#mayExpire(change.group.groupId)
+    else if (change.kind === 'groupRemoved') this.#mayExpire(change.groupId)
   }
 
   loaded(at: Instant): GroupOutcome {
@@ -256,18 +265,38 @@ export class Groups implements Machine<GroupOperation, GroupRecord, GroupChange,
    */
   #expireOffsets(effects: Effects): void {
     let left = decisions.maxTombstonesPerBatch
-    for (const groupId of this.groupIds()) {
+    for (const groupId of this.#expirable) {
+      if (!this.#canExpire(groupId)) this.#expirable.delete(groupId)
+    }
+    const retentionMs = decisions.retentionOf(effects)
+    for (const groupId of Number.isFinite(retentionMs) ? this.groupIds() : this.#expirable) {
       if (left <= 0) break
       const group = this.table.handleOf(groupId)
       const sinceWallMs = group.idleSinceWallMs
       if (sinceWallMs === undefined) continue
-      const expired = decisions.expireOffsets(this.offsets, { groupId, sinceWallMs }, left, effects)
+      const idle = { groupId, sinceWallMs, retentionMs }
+      const expired = decisions.expireOffsets(this.offsets, idle, left, effects)
       left -= expired.count
       if (!expired.isNoneLeft || !group.isStored) continue
       group.delete(effects)
       left -= 1
     }
     effects.startExpiryTimer(left <= 0)
+  }
+
+  #mayExpire(groupId: string): void {
+    if (this.#find(groupId) === undefined) this.#expirable.delete(groupId)
+    else this.#expirable.add(groupId)
+  }
+
+  /** Whether a group belongs in `#expirable`. */
+  #canExpire(groupId: string): boolean {
+    let hasOffset = false
+    const areLasting = this.offsets.visit('appended', groupId, (_topic, _partition, value) => {
+      hasOffset = true
+      return value.expireWallMs === undefined
+    })
+    return hasOffset ? !areLasting : this.#find(groupId) !== undefined
   }
 
   /** Sends a classic group's assignment to its members, unless another rebalance has started. */

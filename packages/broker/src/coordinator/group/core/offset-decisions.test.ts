@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { joinAll, stableGroup, subscription, syncAll } from '../../testing/form-group.ts'
 import { TestShard } from '../../testing/test-shard.ts'
 import { topicKey } from './effects.ts'
@@ -214,6 +214,45 @@ test('offsets and their group are deleted one retention period after it became e
   expect(shard.groups.groups.size).toBe(0)
   expect(shard.failOver().groups.table.logged.size).toBe(0)
   expect([...shard.failOver().groups.offsets.groupIds()]).toEqual([])
+})
+
+test('without a set retention, offsets stay until memory is short, and the oldest go first', () => {
+  const shard = new TestShard({ config: { keepsOffsets: true } })
+  const offsets = () => ['old', 'new'].map(groupId => shard.committedOffsetOf(groupId))
+  shard.commitOffset(1, { groupId: 'old' })
+  shard.advance(30 * dayMs)
+  shard.commitOffset(2, { groupId: 'new' })
+  shard.advance(6 * dayMs)
+  const afterCheckAt = (fraction: number) => {
+    shard.context.memoryFraction = () => fraction
+    shard.advance(10 * minuteMs)
+    return offsets()
+  }
+  expect([0.5, 0.54, 0.55, 1].map(afterCheckAt)).toEqual([
+    [1, 2],
+    [1, 2],
+    [-1, 2],
+    [-1, 2],
+  ])
+  shard.advance(dayMs)
+  expect(offsets()).toEqual([-1, -1])
+})
+
+test('without a set retention, the check visits only the groups that can expire', () => {
+  const shard = new TestShard({ config: { keepsOffsets: true } })
+  for (const groupId of ['kept', 'emptied', 'bare', 'brief']) {
+    stableGroup(shard, ['a'], { groupId })
+    shard.leave([{ memberId: 'a' }], groupId)
+    if (groupId !== 'bare') shard.commitOffset(1, { groupId })
+  }
+  shard.advance(20 * minuteMs)
+  shard.commitOffset(1, { groupId: 'brief', retentionMs: 15 * minuteMs })
+  shard.groups.replay({ kind: 'offsetTombstone', groupId: 'emptied', topic: 't', partition: 0 })
+  shard.advance(40 * minuteMs)
+  expect([...shard.groups.groups.keys()]).toEqual(['kept'])
+  const visits = vi.spyOn(shard.groups.table, 'handleOf')
+  shard.advance(dayMs)
+  expect(visits).not.toHaveBeenCalled()
 })
 
 test('an offset committed after the group became empty gets the full retention time', () => {

@@ -145,23 +145,45 @@ export function deleteAllOffsets(offsets: Offsets, groupId: string, effects: Eff
   }
 }
 
+/** The used fractions of the memory for groups, between which a default retention shortens. */
+export const stretch = { from: 0.5, to: 0.75 }
+
+/**
+ * A group that has lost its offsets skips records, even if it had read all when it stopped. So a
+ * retention that nobody has set is unlimited while memory is ample. It then shortens as memory
+ * fills, so that the oldest offsets go first, and reaches its value before new groups are refused.
+ */
+export function retentionOf({ config, context }: Effects): number {
+  if (config.keepsOffsets !== true) return config.offsetsRetentionMs
+  const excess = context.memoryFraction() - stretch.from
+  if (excess <= 0) return Number.POSITIVE_INFINITY
+  return config.offsetsRetentionMs * Math.max(1, (stretch.to - stretch.from) / excess)
+}
+
+interface IdleGroup {
+  readonly groupId: string
+  readonly sinceWallMs: number
+  readonly retentionMs: number
+}
+
 /**
  * Deletes up to `limit` expired offsets of a group that has had no members since `sinceWallMs`.
  * Returns the number deleted and whether the group has no offsets left.
  */
 export function expireOffsets(
   offsets: Offsets,
-  { groupId, sinceWallMs }: { readonly groupId: string; readonly sinceWallMs: number },
+  group: IdleGroup,
   limit: number,
   effects: Effects,
 ): { readonly count: number; readonly isNoneLeft: boolean } {
+  const { groupId } = group
   let count = 0
   let isNoneLeft = true
   for (const { topic, partition, values } of offsets.partitionsOf(groupId)) {
     if (count === limit) return { count, isNoneLeft: false }
     const isKept =
       offsets.isInTransaction(groupId, topic, partition) ||
-      !values.every(value => isExpired(value, sinceWallMs, effects))
+      !values.every(value => isExpired(value, group, effects))
     if (isKept) {
       isNoneLeft = false
       continue
@@ -228,10 +250,10 @@ export function missedDeletions(
  * Whether the offset has expired. Retention starts when the group became empty or when the offset
  * was committed, whichever is later.
  */
-function isExpired(value: CommittedOffset, idleWallMs: number, { at, config }: Effects): boolean {
+function isExpired(value: CommittedOffset, group: IdleGroup, { at }: Effects): boolean {
   if (value.expireWallMs !== undefined) return at.wallMs >= value.expireWallMs
-  const sinceWallMs = Math.max(value.commitWallMs, idleWallMs)
-  return at.wallMs - sinceWallMs >= config.offsetsRetentionMs
+  const sinceWallMs = Math.max(value.commitWallMs, group.sinceWallMs)
+  return at.wallMs - sinceWallMs >= group.retentionMs
 }
 
 /** An offset without a topic id matches any topic with that name. */

@@ -26,6 +26,8 @@ export interface GroupConfig {
   readonly offsetMetadataMaxLength: number
   /** `offsets.retention.minutes`, in ms */
   readonly offsetsRetentionMs: number
+  /** Set if nobody has set that retention. It then applies only when memory is short. */
+  readonly keepsOffsets?: boolean
   /** `offsets.retention.check.interval.ms` */
   readonly offsetsRetentionCheckIntervalMs: number
   /** `offsets.commit.timeout.ms`: how long a response may wait for its records to be committed. */
