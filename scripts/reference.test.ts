@@ -60,7 +60,7 @@ const adjustedDefaults = new Map([
   ['listeners', 'from `host` and `port`, or `clients` in the broker file'],
   [
     'max.connections',
-    `what fits into the memory budget; at most ${code(maxConnections)}, even if it is set`,
+    `what fits into the memory budget; at most ${code(maxConnections)} and what the open-file limit allows, even if it is set`,
   ],
   ['offsets.topic.replication.factor', '`3`, at most the number of brokers'],
   ['queued.max.request.bytes', 'a share of the memory budget'],

@@ -41,3 +41,12 @@ test('the memory option is a size with a unit, and large enough for a broker', (
   expect(() => checkSpec({ memory: 512 as never })).toThrow('memory: must be a size with a unit')
   expect(() => checkSpec({ memory: '64MiB' })).toThrow('memory: must be at least 192MiB')
 })
+
+test.each<[MemoryPlacement, number | undefined, number | undefined]>([
+  [{ mode: 'standalone', brokerCount: 1 }, 10_000, 8_800],
+  [{ mode: 'process', brokerCount: 3 }, 1_024, 512],
+  [{ mode: 'worker', brokerCount: 3 }, 60_000, 8_800],
+  [{ mode: 'inline', brokerCount: 1 }, undefined, undefined],
+])('%o with %s open files allows %s connections', (placement, openFileLimit, count) => {
+  expect(memoryBudget(placement, { ...machine, openFileLimit }).maxSockets).toBe(count)
+})

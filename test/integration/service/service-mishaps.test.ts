@@ -80,6 +80,60 @@ test('a broker reports its health while no file descriptor is free', async () =>
   expect(JSON.parse(await outputOf(program))).toEqual([true, false, '0'])
 })
 
+test('a broker serves old records and takes new ones while no descriptor is free', async () => {
+  // A small volume has small segments.
+  const program = `import { closeSync, openSync, readdirSync } from 'node:fs'
+    const config = { 'log.dir.max.bytes': 256 * 2 ** 20 }
+    const start = () => klamm.startCluster({ zones: 1, dataDirectory: 'data', config })
+    const segments = () =>
+      readdirSync('data', { recursive: true }).filter(name => /segment-\\d+$/.test(name)).length
+    const messages = [{ value: Buffer.alloc(500_000) }]
+    let cluster = await start()
+    const countsOfSegment = []
+    let count = 0
+    for (const producer = cluster.client().producer(); segments() < 5; count++) {
+      await producer.send({ topic: 'a', messages })
+      countsOfSegment[segments()] = count
+    }
+    await cluster.close()
+    cluster = await start()
+    const producer = cluster.client().producer()
+    await producer.send({ topic: 'b', messages })
+    const consumer = cluster.client().consumer({ groupId: 'g', topics: ['a'], fromBeginning: true })
+    const taken = []
+    try {
+      for (;;) taken.push(openSync('main.mjs'))
+    } catch {}
+    let seen = 0
+    for await (const _ of consumer.messages()) if (++seen === count) break
+    for (let i = 0; i < countsOfSegment[4] - countsOfSegment[3]; i++) {
+      await producer.send({ topic: 'b', messages })
+    }
+    taken.forEach(each => closeSync(each))
+    const before = segments()
+    await producer.send({ topic: 'b', messages })
+    console.log(JSON.stringify([seen === count, cluster.failures, segments() > before]))
+    await cluster.close()`
+  expect(JSON.parse(await outputOf(program))).toEqual([true, [], true])
+})
+
+test('clients cannot take the descriptors that a broker needs for its segments', async () => {
+  const program = `import { once } from 'node:events'
+    import { connect } from 'node:net'
+    const cluster = await klamm.startCluster({ zones: 1, logLevel: 'error' })
+    const port = Number(String(cluster.bootstrapServers).split(':')[1])
+    const sockets = []
+    for (let i = 0; i < 65; i++) {
+      sockets.push(connect(port, '127.0.0.1').on('error', () => {}).resume())
+      await once(sockets[i], 'connect')
+    }
+    await once(sockets[64], 'close')
+    console.log(sockets.filter(each => !each.destroyed).length)
+    sockets.forEach(each => each.destroy())
+    await cluster.close()`
+  expect(await outputOf(program)).toBe('64\n')
+})
+
 test.each([
   ['at the next health check', true],
   ['by itself', false],

@@ -22,9 +22,12 @@ export class NetworkError extends Error {
   }
 }
 
-export type StorageErrorCode = 'io' | 'full' | 'corrupt' | 'closed' | 'inUse' | 'foreign'
+export type StorageErrorCode = 'io' | 'full' | 'corrupt' | 'closed' | 'inUse' | 'foreign' | 'busy'
 
-/** A disk failed or its data cannot be trusted. Never retried: the store is taken offline. */
+/**
+ * A disk failed or its data cannot be trusted. Never retried: the store is taken offline. The
+ * exception is `busy`, a read that found no free file descriptor.
+ */
 export class StorageError extends Error {
   override readonly name = 'StorageError'
   readonly code: StorageErrorCode

@@ -146,6 +146,8 @@ export interface StorageEngine {
   list(): readonly string[]
   /** Opens a key-value store, creating it if necessary. Names must match `[a-z0-9-]{1,64}`. */
   open(name: string, options?: EnvironmentOptions): Environment
+  /** False while `open` would fail for lack of file descriptors. */
+  canOpen?(): boolean
   /**
    * Deletes a key-value store, which must already be closed, and frees its disk space.
    * The engine may set the files of a `damaged` one aside, for a person to examine.

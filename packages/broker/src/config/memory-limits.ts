@@ -12,6 +12,8 @@ export interface MemoryBudget {
   /** How much long-lived state fits into the broker's part of the JavaScript heap. */
   readonly heapBytes: number
   readonly hasSchemaRegistry?: boolean
+  /** The client connections that the open-file limit allows. Undefined if that is unknown. */
+  readonly maxSockets?: number | undefined
 }
 
 /** The smallest budget in which a broker can work. */
@@ -103,6 +105,7 @@ export type StateLimit = keyof typeof stateShares
 
 export type MemoryLimits = Readonly<Record<StateLimit | keyof typeof bufferShares, number>> & {
   readonly totalBytes: number
+  readonly maxSockets?: number | undefined
   /** The bytes of the schema registry's state and cache; 0 without a registry. */
   readonly schemas: number
   /**
@@ -122,7 +125,7 @@ export type MemoryLimits = Readonly<Record<StateLimit | keyof typeof bufferShare
 
 /** A positive `queued.max.request.bytes` in the static `config` replaces the `requests` limit. */
 export function memoryLimits(
-  { totalBytes, heapBytes, hasSchemaRegistry }: MemoryBudget,
+  { totalBytes, heapBytes, hasSchemaRegistry, maxSockets }: MemoryBudget,
   config: ReadonlyMap<string, string> = new Map(),
 ): MemoryLimits {
   const usableBytes = Math.max(totalBytes, minMemoryBytes) - runtimeBytes
@@ -144,6 +147,7 @@ export function memoryLimits(
     requests,
     schemas,
     totalBytes,
+    maxSockets,
     waitingBatchBytes: Math.min(
       Math.max(requests + buffers.detachedBatches, waitingBatchRange.min),
       waitingBatchRange.max,

@@ -20,6 +20,8 @@ export interface ConnectionLimits {
   readonly maxConnections: number
   /** Whether `maxConnections` follows from the memory budget. */
   readonly isLimitedByMemory?: boolean
+  /** What the open-file limit allows. `maxConnections` is at most this. */
+  readonly maxSockets?: number
   /** Maximum new connections per second across all listeners. */
   readonly maxCreationRate: number
   /** Maximum connections on this listener. */
@@ -36,11 +38,13 @@ export interface ConnectionLimits {
 /**
  * The current limits. A negative connections.max.idle.ms means no limit, as in Kafka.
  * `fittingCount` connections fit into the memory budget; max.connections replaces that number.
+ * Nothing replaces `maxSockets`, because beyond it the broker could not open its files.
  */
 export function connectionLimits(
   layers: BrokerLayers,
   listener?: string,
   fittingCount = maxConnections,
+  maxSockets = maxConnections,
 ): ConnectionLimits {
   const number = (name: string): number => numberOf(brokerValue(name, layers) ?? '')
   const ofListener = (name: string): number => {
@@ -48,8 +52,9 @@ export function connectionLimits(
     return own ? numberOf(own) : Number.POSITIVE_INFINITY
   }
   const maxIdleMs = number('connections.max.idle.ms')
+  const mostCount = Math.min(maxConnections, maxSockets)
   const isLimitedByMemory =
-    fittingCount < maxConnections && configuredValue('max.connections', layers) === undefined
+    fittingCount < mostCount && configuredValue('max.connections', layers) === undefined
   return {
     idle: {
       maxIdleMs: maxIdleMs < 0 ? Number.POSITIVE_INFINITY : maxIdleMs,
@@ -59,8 +64,9 @@ export function connectionLimits(
     },
     maxConnections: isLimitedByMemory
       ? fittingCount
-      : Math.min(maxConnections, number('max.connections')),
+      : Math.min(mostCount, number('max.connections')),
     isLimitedByMemory,
+    maxSockets,
     maxCreationRate: number('max.connection.creation.rate'),
     maxListenerConnections: ofListener('max.connections'),
     maxListenerCreationRate: ofListener('max.connection.creation.rate'),
@@ -77,7 +83,11 @@ export function rejectionReason(
   openFromHost: number,
   host: string,
 ): string | undefined {
-  if (openConnections >= limits.maxConnections) return 'too many connections'
+  if (openConnections >= limits.maxConnections) {
+    const lacksFiles =
+      limits.maxSockets === limits.maxConnections && openConnections < maxConnections
+    return `too many connections${lacksFiles ? ' for the open-file limit (ulimit -Hn)' : ''}`
+  }
   const maxFromHost = limits.overrides.get(host) ?? limits.maxConnectionsPerIp
   return openFromHost >= maxFromHost ? `too many connections from ${host}` : undefined
 }

@@ -332,7 +332,10 @@ export class Partition {
     return this.#onLoad
   }
 
-  /** Like `read`, for `PartitionLog.readCached`. By default, a load wakes the subscribers. */
+  /**
+   * Like `read`, for `PartitionLog.readCached`. By default, a load wakes the subscribers. Returns
+   * undefined also if no file descriptor is free, and the replica then stays online.
+   */
   readCached(
     request: ReadRequest,
     owner: BufferOwner,
@@ -341,6 +344,7 @@ export class Partition {
     try {
       return this.log.readCached(request, owner, onLoad)
     } catch (error) {
+      if (error instanceof StorageError && error.code === 'busy') return undefined
       return this.#readFailed(error)
     }
   }

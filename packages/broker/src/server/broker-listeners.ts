@@ -124,7 +124,8 @@ export class BrokerListeners implements MetadataPublisher, AsyncDisposable {
     const requestMemory = new RequestMemory({ limitBytes: memory.limits.requests, clock })
     const requestTurns = new RequestTurns(clock)
     for (const spec of this.#specs()) {
-      const limits = () => connectionLimits(layers(), spec.name, memory.limits.connections)
+      const { connections, maxSockets } = memory.limits
+      const limits = () => connectionLimits(layers(), spec.name, connections, maxSockets)
       const ownRate = new ConnectionRates(this.#options.quotaWindowSeconds)
       const opened = await BrokerListener.open({
         ...common,

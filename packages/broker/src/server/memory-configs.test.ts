@@ -25,3 +25,9 @@ test('max.connections replaces the number of connections that fit into the budge
     connectionLimits(staticLayers(new Map(config)), undefined, 500).maxConnections
   expect([limitOf([]), limitOf([['max.connections', '3000']])]).toEqual([500, 3_000])
 })
+
+test('neither the budget nor max.connections allows more than the open-file limit does', () => {
+  const limitOf = (config: [string, string][]) =>
+    connectionLimits(staticLayers(new Map(config)), undefined, 500, 200).maxConnections
+  expect([limitOf([]), limitOf([['max.connections', '3000']])]).toEqual([200, 200])
+})

@@ -66,6 +66,7 @@ export class NodeFaults {
       deviceBytes: engine.deviceBytes,
       list: () => engine.list(),
       open: (name, options) => this.#slowDisk.wrap(engine.open(name, options)),
+      canOpen: () => engine.canOpen?.() ?? true,
       drop: (name, reason) => engine.drop(name, reason),
       freeBytes,
       removeKeptFiles: async () => await engine.removeKeptFiles?.(),

@@ -1,5 +1,7 @@
 // Derives a broker's memory budget from the `memory` option, the container and V8's heap limit.
+// Also derives its part of the process's file descriptors.
 
+import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import type { WorkerOptions } from 'node:worker_threads'
@@ -23,6 +25,8 @@ export interface Machine {
   readonly containerBytes: number
   /** The limit of V8's old generation in this thread. */
   readonly heapLimitBytes: number
+  /** The most files that this process may have open. Known only on Linux. */
+  readonly openFileLimit?: number | undefined
 }
 
 /** The part of the container, and in inline mode of the heap, that the application keeps. */
@@ -42,6 +46,26 @@ export function memoryBudget(placement: MemoryPlacement, machine: Machine): Memo
     heapBytes: Math.floor(
       isHeapShared ? (heapBytes * (1 - applicationFraction)) / placement.brokerCount : heapBytes,
     ),
+    maxSockets: machine.openFileLimit && maxSocketsOf(placement, machine.openFileLimit),
+  }
+}
+
+/** For segments, threads, other brokers and HTTP. A small limit keeps half of itself for them. */
+const reservedDescriptors = 1_200
+
+function maxSocketsOf({ mode, brokerCount }: MemoryPlacement, openFileLimit: number): number {
+  const isShared = mode === 'worker' || mode === 'inline'
+  const own = isShared ? (openFileLimit * (1 - applicationFraction)) / brokerCount : openFileLimit
+  return Math.ceil(Math.max(own - reservedDescriptors, own / 2))
+}
+
+function openFileLimit(): number | undefined {
+  try {
+    const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1]
+    return limit === undefined ? undefined : Number(limit)
+  } catch {
+    // This is not Linux.
+    return undefined
   }
 }
 
@@ -78,13 +102,11 @@ export function threadLimits(placement: MemoryPlacement): Pick<WorkerOptions, 'r
 export function thisMachine(): Machine {
   const flags = `${launchOptions('process').env?.NODE_OPTIONS ?? ''} ${process.execArgv.join(' ')}`
   const container = containerBytes()
+  const common = { containerBytes: container, openFileLimit: openFileLimit() }
   // Bun's heap has no limit of its own. The one that it reports grows with the memory in use.
-  if (isBun) return { containerBytes: container, heapLimitBytes: container }
+  if (isBun) return { ...common, heapLimitBytes: container }
   const { heap_size_limit: wholeBytes } = getHeapStatistics()
-  return {
-    containerBytes: container,
-    heapLimitBytes: oldGenerationBytes(wholeBytes, flags, container),
-  }
+  return { ...common, heapLimitBytes: oldGenerationBytes(wholeBytes, flags, container) }
 }
 
 /**

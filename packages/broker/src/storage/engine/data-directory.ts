@@ -29,6 +29,7 @@ import { systemCode } from '@klamm/base/node'
 import { deviceUsage, freeBytes } from '../disk/disk-files.ts'
 import { segmentIdOf } from '../segments/segments.ts'
 import { DamagedFiles } from './damaged-files.ts'
+import { isOutOfDescriptors } from './descriptors.ts'
 import { currentBootId, lock } from './directory-lock.ts'
 import type { DiskThreads } from './disk-threads.ts'
 import { changeFiles } from './file-steps.ts'
@@ -353,7 +354,7 @@ export class DataDirectory {
       return usage
     } catch (error) {
       // Client connections can use up all file descriptors, and that must not stop the broker.
-      if (!['EMFILE', 'ENFILE'].includes(systemCode(error) ?? '')) throw error
+      if (!isOutOfDescriptors(error)) throw error
       return { ...deviceUsage(this.path), usedBytes: this.#lastUsedBytes }
     }
   }

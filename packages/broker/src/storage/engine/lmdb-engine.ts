@@ -16,6 +16,7 @@ import { nodeClock, systemCode } from '@klamm/base/node'
 import { deviceBytes, freeBytes } from '../disk/disk-files.ts'
 import { checkExisting } from './check-existing.ts'
 import { DataDirectory } from './data-directory.ts'
+import { hasDescriptors } from './descriptors.ts'
 import { DirectCommits } from './direct-commits.ts'
 import { sharedFile } from './disk-tasks.ts'
 import { DiskThreads } from './disk-threads.ts'
@@ -55,6 +56,9 @@ export interface LmdbEngineOptions {
  */
 const ampleFreeBytes = 1024 ** 3
 const freeBytesCacheMs = 50
+
+/** Enough for a new segment, its journal and the flush of their directories, with a margin. */
+const descriptorsToOpen = 16
 
 /** Opens a storage engine on a data directory. Only one engine at a time can use a directory. */
 export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
@@ -105,6 +109,7 @@ class Engine implements StorageEngine {
     this.deviceBytes = deviceBytes(directory)
     const sizes = options.journalSizes
     this.#journals = new Journals({ disk: this.#disk, direct: this.#direct, log, sizes })
+    this.reads.spare.take()
     stack.move()
   }
 
@@ -149,7 +154,7 @@ class Engine implements StorageEngine {
     const isReused = isNew && isAppendOnly && this.#directory.createFromSpare(name)
     if (isNew && !isReused) this.#directory.createFolder(name)
     using stack = new DisposableStack()
-    const file = stack.use(new LmdbFile(name, path, options))
+    const file = stack.use(new LmdbFile(name, path, options, this.reads.makeRoom))
     const check = isNew ? undefined : checkExisting(file, options, this.#disk, this.#log)
     const use = isFlushing ? 'flushed' : 'unflushed'
     const settings = { path, use, expectedBytes: options.expectedBytes } as const
@@ -185,12 +190,20 @@ class Engine implements StorageEngine {
     })
   }
 
+  canOpen(): boolean {
+    if (!hasDescriptors(descriptorsToOpen)) this.reads.forget()
+    this.reads.spare.take()
+    return hasDescriptors(descriptorsToOpen)
+  }
+
   async drop(name: string, reason?: 'damaged'): Promise<void> {
     this.#ensureOpen()
     assert(!this.#open.has(name), 'cannot drop a database that is open', () => name)
     try {
       for (const read of this.reads.running) await read
       this.reads.forget(name)
+      // That file may have had the spare descriptor.
+      if (!this.#isClosed) this.reads.spare.take()
       const isReusable = this.#reusable.delete(name)
       await this.#directory.drop(name, reason ?? (isReusable ? 'reusable' : undefined))
     } catch (error) {
@@ -248,6 +261,7 @@ class Engine implements StorageEngine {
     await Promise.all([...this.#open.values()].map(environment => environment.close()))
     for (const read of this.reads.running) await read
     this.reads.forget()
+    this.reads.spare.release()
     await this.#directory.close(!this.#hasFailed)
   }
 

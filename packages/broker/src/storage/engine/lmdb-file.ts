@@ -6,22 +6,33 @@ import { join } from 'node:path'
 import { type EnvironmentOptions, StorageError } from '@klamm/base/env'
 import { systemCode } from '@klamm/base/node'
 import { Damage } from './damage.ts'
+import { isOutOfDescriptors } from './descriptors.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { ReadableFile, unlessDamaged } from './readable-file.ts'
 import { checkFreeList, checkHeader, checkTree, type PageSet } from './tree-check.ts'
 import { TreeReader } from './tree-reader.ts'
 
+/** Frees a file descriptor for `file`. Returns false if it has none to free. */
+type MakeRoom = (file: LmdbFile) => boolean
+
 export class LmdbFile implements Disposable {
   readonly name: string
   readonly path: string
   readonly #options: EnvironmentOptions
+  readonly #makeRoom: MakeRoom | undefined
   #file: ReadableFile | undefined
   #reader: TreeReader | undefined
   /** Set while the tree is being checked in the background. */
   #free: PageSet | undefined
 
   /** `directory` is that of the LMDB environment `name`. The file is opened at its first use. */
-  constructor(name: string, directory: string, options: EnvironmentOptions = {}) {
+  constructor(
+    name: string,
+    directory: string,
+    options: EnvironmentOptions = {},
+    makeRoom?: MakeRoom,
+  ) {
+    this.#makeRoom = makeRoom
     this.name = name
     this.path = join(directory, 'data.mdb')
     this.#options = options
@@ -96,10 +107,20 @@ export class LmdbFile implements Disposable {
 
   #guarded<T>(use: (file: ReadableFile) => T): T {
     try {
-      this.#file ??= new ReadableFile(this.path)
+      this.#file ??= this.#open()
       return use(this.#file)
     } catch (error) {
       throw readError(this.name, error)
+    }
+  }
+
+  #open(): ReadableFile {
+    for (;;) {
+      try {
+        return new ReadableFile(this.path)
+      } catch (error) {
+        if (!isOutOfDescriptors(error) || this.#makeRoom?.(this) !== true) throw error
+      }
     }
   }
 }
@@ -113,10 +134,8 @@ export function readError(name: string, cause: unknown): unknown {
   if (code === undefined) return cause
   const { message } = cause as Error
   if (code === 'damaged') return new StorageError('corrupt', `${name} ${message}`, { cause })
-  const isLost = code === 'ENOENT'
-  return new StorageError(isLost ? 'corrupt' : 'io', `reading ${name} failed: ${message}`, {
-    cause,
-  })
+  const kind = code === 'ENOENT' ? 'corrupt' : isOutOfDescriptors(cause) ? 'busy' : 'io'
+  return new StorageError(kind, `reading ${name} failed: ${message}`, { cause })
 }
 
 /** Why a file is not a whole LMDB file. Undefined if it is one. */

@@ -10,6 +10,7 @@ import {
   type ValuePart,
 } from '@klamm/base/env'
 import { BlockingThreads, siblingUrl } from '@klamm/base/node'
+import { SpareDescriptor } from './descriptors.ts'
 import { LmdbFile } from './lmdb-file.ts'
 import type { OpenFiles, Suspendable } from './open-files.ts'
 import { pageCache } from './page-cache.ts'
@@ -50,6 +51,8 @@ export class LmdbReads implements DiskReads {
   readonly #options: LmdbReadsOptions
   readonly #sealed = new Map<string, SealedFile>()
   readonly #running = new Set<Promise<unknown>>()
+  /** The engine takes it while it is open. */
+  readonly spare = new SpareDescriptor()
 
   constructor(options: LmdbReadsOptions) {
     this.#options = options
@@ -65,8 +68,9 @@ export class LmdbReads implements DiskReads {
     try {
       return mayWait ? copy() : withoutWaiting(copy)
     } catch (error) {
-      if (error instanceof StorageError) return 'uncached'
-      throw error
+      // After `uncached`, a caller that may wait would open the file, which takes more descriptors.
+      if (!(error instanceof StorageError) || (mayWait && error.code === 'busy')) throw error
+      return 'uncached'
     }
   }
 
@@ -94,10 +98,25 @@ export class LmdbReads implements DiskReads {
     }
   }
 
+  /** Frees a file descriptor for `needy`, by closing a file that is only read or the spare one. */
+  readonly makeRoom = (needy: LmdbFile): boolean => {
+    for (const [name, { file }] of this.#sealed) {
+      if (file === needy) continue
+      this.forget(name)
+      return true
+    }
+    return this.spare.release()
+  }
+
   #sealedFile(name: string): LmdbFile {
     let sealed = this.#sealed.get(name)
     if (sealed === undefined) {
-      const file = new LmdbFile(name, this.#options.pathOf(name), { appendOnly: true })
+      const file = new LmdbFile(
+        name,
+        this.#options.pathOf(name),
+        { appendOnly: true },
+        this.makeRoom,
+      )
       const suspend = (): boolean => {
         file[Symbol.dispose]()
         return this.#sealed.delete(name)

@@ -287,7 +287,7 @@ export class CommitQueue {
       if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
       if (this.#mustWait()) return
       const active = this.#active
-      if (active === undefined || active.bytes >= this.#rollBytes || this.#isSealing) {
+      if (active === undefined || this.#isSealing || this.#mustRoll(active)) {
         // Writes must become durable in order, so wait for the writes in flight before rolling.
         if (this.#inFlight > 0) return
         this.#roll(active)
@@ -295,6 +295,13 @@ export class CommitQueue {
       }
       this.#commit()
     }
+  }
+
+  /** A full segment grows on, up to twice its size, while no new one can be opened. */
+  #mustRoll({ bytes }: Segment): boolean {
+    if (bytes < this.#rollBytes) return false
+    if (this.#preopenedId !== undefined || bytes >= 2 * this.#rollBytes) return true
+    return this.#options.segments.canCreate()
   }
 
   /** Whether the disk lacks the free space to write the next group of queued batches. */
@@ -429,7 +436,7 @@ export class CommitQueue {
 
   #preopenNextSegment({ bytes }: Segment): void {
     if (this.#preopenedId !== undefined || bytes < this.#rollBytes * preopenThreshold) return
-    if (this.#options.freeBytes() < 2 * spareBytes) return
+    if (this.#options.freeBytes() < 2 * spareBytes || !this.#options.segments.canCreate()) return
     this.#preopenedId = this.#openNext()
   }
 

@@ -131,6 +131,11 @@ export class Segments {
     return environment
   }
 
+  /** False while the process has too few free file descriptors for a new segment. */
+  canCreate(): boolean {
+    return this.#engine.canOpen?.() ?? true
+  }
+
   add(id: number, firstSequence: number): Segment {
     const live = { liveCount: 0, liveBytes: 0, releasedBy: 0 }
     const segment = { id, firstSequence, bytes: 0, ...live }
