@@ -1,6 +1,6 @@
 // Decides whether to compact a log, and up to which offset. As in Kafka, the newest part is not
-// compacted, and compaction waits until enough of the log is dirty. Unlike in Kafka, that wait has a
-// limit by default, so that a deleted value does not stay in a log that gets few writes.
+// compacted, and compaction waits until enough of the log is dirty. Unlike in Kafka, that wait has
+// a limit by default, so that a deleted value does not stay in a log that gets few writes.
 
 import { maxRecordCountOf } from '@klamm/protocol/batch-header'
 import { batchTimeOf } from '../../log/core/append-time.ts'

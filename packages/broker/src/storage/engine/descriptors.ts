@@ -29,8 +29,9 @@ export class SpareDescriptor {
   take(): void {
     try {
       this.#descriptor ??= openSync(devNull, 'r')
-    } catch {
+    } catch (error) {
       // Only a read during a shortage needs it, and reports its own error.
+      if (systemCode(error) === undefined) throw error
     }
   }
 
