@@ -92,7 +92,7 @@ export const brokers = {
 }
 
 export interface TestBatch extends BatchOptions {
-  readonly values?: readonly string[]
+  readonly values?: readonly (string | null)[]
   readonly key?: string | null
   /** Timestamp of the first record, in ms. Each further record is one millisecond later. */
   readonly timestamp?: number
