@@ -35,8 +35,11 @@ export function checkEdited(history: History, job: JobDetails, edit: Edit): void
   const now = `the job is ${state}: ${JSON.stringify({ held, error, undo })}`
   if (edit === 'bug') {
     const isHeld = held?.error?.includes('the bug') === true
-    const hasOwnEnd =
-      finishedAt !== undefined && !error?.includes('the bug') && undo?.state !== 'failed'
+    // A job that the operator has cancelled keeps the error of its last failed attempt.
+    const { cancelAt = Number.POSITIVE_INFINITY } = history.program
+    const isCancelled = state === 'cancelled' && history.firsts.size >= cancelAt
+    const hasOwnCause = isCancelled || !error?.includes('the bug')
+    const hasOwnEnd = finishedAt !== undefined && hasOwnCause && undo?.state !== 'failed'
     history.must('EXACT-7', isHeld || hasOwnEnd, now)
   } else if (edit === 'rename') {
     const hasBoth = history.firsts.has('resolved unlisted') && history.firsts.has('call added')
