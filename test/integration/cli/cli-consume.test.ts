@@ -69,6 +69,19 @@ test('--count commits the records that it printed, and no others', async () => {
   expect(await consume('letters', '-g', 'g', '--exit')).toEqual({ code: 0, out: 'c\n', err: '' })
 })
 
+test('a group continues at the oldest record after unread ones were deleted', async () => {
+  await using producer = cluster.client().producer()
+  await using admin = cluster.client().admin()
+  await producer.send({ topic: 'aged', messages: [...'abcd'].map(value => ({ value })) })
+  await consume('aged', '--from', 'start', '-g', 'late', '-n', '1')
+  await admin.deleteTopicRecords({ topic: 'aged', partitions: [{ partition: 0, offset: 2 }] })
+  expect(await consume('aged', '-g', 'late', '--exit')).toEqual({
+    code: 0,
+    out: 'c\nd\n',
+    err: 'offsets 1 to 1 of aged-0 were deleted unread: continuing at 2\n',
+  })
+})
+
 test('repeated runs read each record of several partitions once', async () => {
   let all = ''
   for (const end of [['-n', '1'], ['-n', '3'], ['--exit']]) {

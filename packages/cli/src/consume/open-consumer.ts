@@ -49,6 +49,10 @@ export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): 
     slowHandlerMs: Infinity,
     allowQueueTopics: true,
   })
+  consumer.on('gap', ({ partition, from, to }) => {
+    const deleted = `offsets ${from} to ${to - 1} of ${topic}-${partition} were deleted unread`
+    printStatus(`${deleted}: continuing at ${to}`)
+  })
   for (const seek of seeks) consumer.seek(seek)
   const isWatched = process.stdout.isTTY || process.stderr.isTTY
   if (isWatched && count !== undefined && !source.stopsAtEnd) noticeWaiting(consumer, source)

@@ -106,6 +106,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     this.driver = new FetchDriver({
       core,
       options: options as ResolvedConsumerOptions<unknown, unknown>,
+      events,
       position: fetches => this.#startOffsets.position(fetches),
       onProgress: fetch => this.#onProgress(fetch),
       onFailed: error => this.failed(error),

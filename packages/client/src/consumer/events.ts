@@ -63,6 +63,8 @@ export interface ConsumerEvents {
   recordError: RecordFailure & { readonly action: RecordErrorAction }
   /** A deserializer could not be prepared, as in an outage of a schema registry. It is retried. */
   prepareError: TopicPartition & { readonly offset: number; readonly error: KafkaError }
+  /** The offsets from `from` up to `to` were deleted unread. The consumer continues at `to`. */
+  gap: TopicPartition & { readonly from: number; readonly to: number }
   /** The consumer was stopped or closed, or failed with `error`. */
   stop: { readonly error: unknown }
 }

@@ -16,6 +16,7 @@ import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import type { TopicInfo } from '../../metadata/metadata.ts'
 import type { ResolvedConsumerOptions } from '../consumer-options.ts'
+import type { ConsumerEvents, EventHub } from '../events.ts'
 import type { FetcherEffect, FetchPlan } from './core/effects.ts'
 import type { FetchPartition } from './core/fetch-partition.ts'
 import type { PartitionRequest } from './core/fetch-session.ts'
@@ -29,6 +30,7 @@ const lastVersionByName = 12
 interface FetchDriverOptions {
   readonly core: ClientCore
   readonly options: ResolvedConsumerOptions<unknown, unknown>
+  readonly events: EventHub
   /** Determines the start offsets of partitions, fetching committed offsets if needed. */
   readonly position: (partitions: readonly FetchPartition[]) => void
   /** Called when a partition may have new records or a newly known position. */
@@ -85,7 +87,7 @@ export class FetchDriver {
       this.#core.scope.spawn('offsets', async signal => {
         await requestOffsets(this.#core, request, fetcher.positions, {
           isReadCommitted: this.#options.options.isReadCommitted,
-          groupId: this.#options.options.groupId,
+          onGap: gap => this.#reportGap(gap),
           signal,
         })
         for (const { partition } of request.entries) this.#options.onProgress(partition)
@@ -209,6 +211,16 @@ export class FetchDriver {
         }
       }
     }
+  }
+
+  /** It counts offsets, of which compaction and transactions leave some without a message. */
+  #reportGap(gap: ConsumerEvents['gap']): void {
+    const { options, events } = this.#options
+    const missed = `${gap.to - gap.from} messages of ${gap.topic}-${gap.partition}`
+    const advice = "it continues at the oldest one that is left; raise the topic's retention"
+    const message = `the consumer has skipped ${missed}: they were deleted, and ${advice}`
+    this.#core.env.log.warn(message, { groupId: options.groupId, ...gap })
+    events.emit('gap', gap)
   }
 
   #setTimer(nowMs: number): void {

@@ -13,6 +13,7 @@ import {
 } from '@klamm/protocol'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
+import type { ConsumerEvents } from '../events.ts'
 import type { TopicPartition } from '../group/assignors/partitions.ts'
 import { actionFor } from '../group/core/error-actions.ts'
 import type { OffsetRequest, OffsetRequestEntry } from './core/effects.ts'
@@ -20,7 +21,7 @@ import { maxMalformedResponses } from './core/error-actions.ts'
 import type { Positions } from './core/positions.ts'
 
 interface RequestOptions {
-  readonly groupId: string | undefined
+  readonly onGap: (gap: ConsumerEvents['gap']) => void
   readonly isReadCommitted: boolean
   readonly signal: AbortSignal
 }
@@ -65,7 +66,7 @@ async function list(
   request: OffsetRequest,
   entries: ReadonlyMap<string, OffsetRequestEntry>,
   positions: Positions,
-  { groupId, isReadCommitted, signal }: RequestOptions,
+  { onGap, isReadCommitted, signal }: RequestOptions,
 ): Promise<void> {
   const topics = grouped([...entries.values()].map(({ partition }) => partition))
   const body = {
@@ -93,25 +94,13 @@ async function list(
       if (entry === undefined) continue
       received.add(entry.partition.key)
       core.problem.of('consuming').answered(errorNameOf(errorCode), entry.partition.key)
-      if (errorCode === 0) warnOfGap(core, groupId, entry, offset)
+      const { version, invalidOffset: from } = entry.partition
+      const isGap = errorCode === 0 && version === entry.version && from >= 0 && offset > from
       positions.onListOffsets(entry, errorNameOf(errorCode), offset, leaderEpoch, nowMs)
+      if (isGap) onGap({ topic: name, partition: partitionIndex, from, to: offset })
     }
   }
   positions.onNoResponse(missing(entries, received), nowMs)
-}
-
-/** The number counts offsets, of which compaction and transactions leave some without a message. */
-function warnOfGap(
-  { env }: ClientCore,
-  groupId: string | undefined,
-  entry: OffsetRequestEntry,
-  to: number,
-): void {
-  const { topic, partition, key, version, invalidOffset: from } = entry.partition
-  if (version !== entry.version || from < 0 || to <= from) return
-  const problem = `the consumer has skipped ${to - from} messages of ${key}: they were deleted`
-  const advice = "it continues at the oldest one that is left; raise the topic's retention"
-  env.log.warn(`${problem}, and ${advice}`, { groupId, topic, partition, from, to })
 }
 
 async function validate(
