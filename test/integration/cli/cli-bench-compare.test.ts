@@ -23,7 +23,8 @@ test.each<[number[], string[], string, number]>([
   [usual, [], 'none', 0],
   [[60, 65, 70, 75, 95], [], 'slower', 11],
   [[60, 65, 70, 75, 95], ['--threshold', '40'], 'none', 0],
-  [noisy, [], 'inconclusive', 0],
+  [noisy, [], 'inconclusive', 12],
+  [[20, 40, 50, 150, 200], [], 'inconclusive', 12],
   [noisy, ['--strict'], 'inconclusive', 12],
   [[100], [], 'inconclusive', 12],
 ])('the rounds %j with %j are %s, and exit with %i', async (speeds, flags, verdict, expected) => {

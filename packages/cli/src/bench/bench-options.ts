@@ -42,7 +42,6 @@ export interface BenchFlags {
   readonly baseline?: string
   /** In percent. */
   readonly threshold: number
-  readonly strict?: boolean
   /** The number of brokers of a temporary cluster. */
   readonly cluster?: number
   readonly clusterConfig?: Readonly<Record<string, string>>

@@ -8,7 +8,7 @@ import { printComparison } from './bench-output.ts'
 import { type ComparedRun, compare } from './comparison.ts'
 import { type Outcome, outcomeOfComparison } from './report.ts'
 
-export type CompareFlags = OutputOptions & Pick<BenchFlags, 'threshold' | 'strict'>
+export type CompareFlags = OutputOptions & Pick<BenchFlags, 'threshold'>
 
 /** Throws `Exit` unless the exit code is 0. */
 export function compareFiles(baselinePath: string, resultPath: string, flags: CompareFlags): void {
@@ -19,7 +19,7 @@ export function compareFiles(baselinePath: string, resultPath: string, flags: Co
   const [own, ...problems] = problemOf(result)
   const warnings = problems.map(problem => `the run of the result ${problem}`)
   printComparison(flags, { ...comparison, warnings: [...comparison.warnings, ...warnings] })
-  const outcome = own === 'done' ? outcomeOfComparison(comparison, flags.strict) : own
+  const outcome = own === 'done' ? outcomeOfComparison(comparison) : own
   if (outcome !== 'done') throw new Exit(outcome)
 }
 

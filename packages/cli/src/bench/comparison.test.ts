@@ -65,16 +65,6 @@ test.each([
   })
 })
 
-test('noise is told from the other reasons for no verdict', () => {
-  const noisy = speeds(300, 400, 950)
-  const few = run(noisy.rounds.map(each => ({ ...each, records: 999 })))
-  expect([noisy, few, usual].map(each => compare(each, usual, 10).isNoisy)).toEqual([
-    true,
-    false,
-    false,
-  ])
-})
-
 test('a p99 of few records is not compared, but their p50 is', () => {
   const few = run(usual.rounds.map(each => ({ ...each, records: 999 })))
   const { verdict, metrics } = compare(few, usual, 10)
@@ -131,7 +121,6 @@ test('a backlog that is read more slowly makes the run slower', () => {
 test('a baseline that did not drain its backlog gives a warning and no verdict', () => {
   expect(compare(draining(30), draining(30, false), 10)).toMatchObject({
     verdict: 'inconclusive',
-    isNoisy: false,
     warnings: ['the run of the baseline did not drain its backlog'],
   })
 })

@@ -47,8 +47,6 @@ export interface MetricComparison {
 
 export interface Comparison {
   readonly verdict: Verdict
-  /** Whether the verdict is `inconclusive` for no other reason than noise. */
-  readonly isNoisy: boolean
   readonly thresholdPercent: number
   readonly baselineVersion: string | undefined
   readonly metrics: readonly MetricComparison[]
@@ -67,11 +65,9 @@ export function compare(
     .filter(metric => metric !== replaySpeed || bothReplay)
     .filter(metric => valuesOf(metric, [...current.rounds, ...baseline.rounds]).length > 0)
     .map(metric => compareMetric(metric, current, baseline, thresholdPercent / 100, currentName))
-  const reasons = compared.flatMap(({ reason }) => reason ?? [])
   const verdict = precedence.find(each => compared.some(metric => metric.verdict === each))
   return {
     verdict: verdict ?? 'inconclusive',
-    isNoisy: verdict === 'inconclusive' && reasons.every(reason => reason === noiseReason),
     thresholdPercent,
     baselineVersion: baseline.version,
     metrics: compared,

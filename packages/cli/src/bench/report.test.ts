@@ -45,8 +45,3 @@ test.each([
     expected,
   )
 })
-
-test('noise fails a run only with --strict', () => {
-  const noisy = { ...fine, comparison: { verdict: 'inconclusive', isNoisy: true } as const }
-  expect([outcomeOfRun(noisy), outcomeOfRun(noisy, true)]).toEqual(['done', 'inconclusive'])
-})

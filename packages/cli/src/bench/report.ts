@@ -114,7 +114,7 @@ export function runReportOf(
 }
 
 export type Outcome = keyof typeof exitCodes
-type Compared = Pick<Comparison, 'verdict'> & { readonly isNoisy?: boolean }
+type Compared = Pick<Comparison, 'verdict'>
 
 /**
  * Whether reading has not resumed after a fault. A consumer retries without an error, and has no
@@ -149,23 +149,21 @@ export function outcomeOfRun(
       readonly loss?: Pick<Loss, 'status'> | undefined
       readonly comparison?: Compared | undefined
     },
-  isStrict = false,
 ): Outcome {
   const { loss, comparison, errors, rounds, isInterrupted } = report
   if (loss?.status === 'lost') return 'unhealthy'
   const isEmpty = !isInterrupted && rounds.some(({ records }) => records === 0)
   if (errors.length > 0 || isEmpty) return 'failed'
-  const compared = comparison && outcomeOfComparison(comparison, isStrict)
+  const compared = comparison && outcomeOfComparison(comparison)
   if (compared === 'tooSlow') return compared
   if (report.backlog?.isDrained === false) return 'inconclusive'
   const isOpen = compared === 'inconclusive' || loss?.status === 'unverified'
   return isOpen || endsStalled(report) ? 'inconclusive' : 'done'
 }
 
-/** Noise fails a run only on request, because it is common on the shared machines of CI. */
-export function outcomeOfComparison({ verdict, isNoisy }: Compared, isStrict = false): Outcome {
+export function outcomeOfComparison({ verdict }: Compared): Outcome {
   if (verdict === 'slower') return 'tooSlow'
-  return verdict === 'inconclusive' && (isStrict || !isNoisy) ? 'inconclusive' : 'done'
+  return verdict === 'inconclusive' ? 'inconclusive' : 'done'
 }
 
 export function outcomeOfSweep({ status }: Sweep): Outcome {

@@ -72,7 +72,7 @@ async function measureRounds(run: Run): Promise<void> {
       options.chart,
       (await import('./chart.ts')).runPage(report, totals, options.baselineRun),
     )
-  const outcome = outcomeOfRun(report, options.strict)
+  const outcome = outcomeOfRun(report)
   if (failure !== undefined) {
     if (outcome !== 'unhealthy') throw failure
     printStatus(`klamm: ${(failure as Error).message}`)

@@ -25,7 +25,6 @@ const needs = {
   durability: 'cluster',
   fault: 'cluster',
   threshold: 'baseline',
-  strict: 'baseline',
   maxRate: 'maxP99',
 }
 /** The global flags that name an existing cluster. */
@@ -166,7 +165,7 @@ function verdictOptions(): Option[] {
     new Option('--threshold <percent>', "how far a median must be from the baseline's to differ")
       .argParser(percent)
       .default(10),
-    new Option('--strict', 'exit with 12 if the rounds are too noisy for a verdict'),
+    new Option('--strict', 'has no effect').hideHelp(),
   ]
 }
 
