@@ -35,6 +35,15 @@ test.each([
   ["BEGIN ISOLATION LEVEL SERIALIZABLE; SET a = ';'; UPDATE b SET c = 1", 'UPDATE b after BEGIN'],
   ['START TRANSACTION; ; SELECT 1 FROM a', 'START FROM a'],
   ["ALTER ROLE a PASSWORD 'secret'", 'ALTER'],
+  ["SELECT note('C:\\', 'sent from alice')", 'SELECT'],
+  ["SELECT note('it\\'s from alice')", 'SELECT'],
+  ["SET a = 'C:\\'; UPDATE b SET c = 'from alice'", 'STATEMENT after SET'],
+  ["SELECT 'C:\\\\', 'it''s from alice', E'it\\'s''\\' from alice' FROM t", 'SELECT FROM t'],
+  ['SELECT $a1$ from alice $a1$, $a$ $A$ from alice $a$, $é$ from alice $é$', 'SELECT'],
+  ["SELECT a$b$, '$b$ from alice' FROM t", 'SELECT FROM t'],
+  [`SELECT "it's", 'from alice', 1 AS "sent from alice" FROM t`, 'SELECT FROM t'],
+  ['SELECT /* a /* b */ from alice */ 1 FROM t', 'SELECT FROM t'],
+  ['SELECT 1 IS DISTINCT FROM 4711', 'SELECT'],
 ])('%s is named by its verb and table', (sql, name) => {
   expect(names(sslRequest, startup, message('p', 'secret'), message('Q', sql))).toEqual([name])
 })
@@ -113,6 +122,21 @@ test("MongoDB's handshake and commands count, but not its heartbeats", () => {
   handshake.writeInt32LE(2004, 12)
   const later = ['hello', 'insert', 'ping'].map(command)
   expect(names(handshake, ...later, handshake)).toEqual(['isMaster', 'insert posts', 'ping posts'])
+})
+
+test.each([
+  `SELECT 'a"b', "from alice" FROM t`,
+  `SELECT 'a"b', 'c"', 'from alice' FROM t`,
+  'SELECT 1 # from alice\nFROM t',
+  "SELECT 1--1, 'a\nfrom alice' FROM t",
+  "SELECT `it's`, 'from alice' FROM t WHERE a = 'it\\'s from alice'",
+])('the name of %j in MySQL has no value', sql => {
+  const protocol = dependencyProtocol()
+  protocol.fromServer(Buffer.from('\x06\0\0\0\n8.4.0'))
+  const [piece] = protocol.fromClient(
+    Buffer.from(`${String.fromCharCode(sql.length + 1)}\0\0\0\x03${sql}`),
+  )
+  expect(piece?.request?.detail).toBe('SELECT FROM t')
 })
 
 test("MySQL's command without a response has the number, and the next is named without one", () => {

@@ -4,6 +4,7 @@
 
 import { endOfMongo, endOfPostgres, endOfRedis, Framer } from './framing.ts'
 import type { Protocol, Request } from './relay.ts'
+import { statementName, unnamedInSql } from './statement-names.ts'
 
 /**
  * Names the request that begins in some whole messages, or in a chunk if there is no framer.
@@ -24,7 +25,6 @@ const postgresCodes = { startup: 3, encryption: 1234 }
 const maxStatements = 10_000
 /** A name is taken from the start of a statement. */
 const maxNamedBytes = 64 * 1024
-const unnamedInSql = /^(BEGIN|START|SET|SHOW|DEALLOCATE|)$/
 const afterSetUp = / after \w+$/
 const mongoOpcodes = { query: 2004, message: 2013 }
 const mysqlGreeting = 10
@@ -118,7 +118,7 @@ function mysql(): Namer {
       if (unanswered !== undefined) continue
       if (command !== query && command !== prepare)
         return { name: 'request', detail: command === execute ? 'EXECUTE' : `command ${command}` }
-      const name = statementName(chunk.toString('utf8', at + 5).replace(/"(\\.|[^"])*("|$)/g, ' '))
+      const name = statementName(chunk.toString('utf8', at + 5), 'mysql')
       return { name: 'request', detail: command === prepare ? `PREPARE ${name}` : name }
     }
     return unanswered ? { name: 'request', detail: unanswered, hasNoResponse: true } : undefined
@@ -155,9 +155,9 @@ function postgres(): Namer {
       const type = message.toString('latin1', 0, 1)
       const [first = '', second = ''] = message.toString('utf8', 5, maxNamedBytes).split('\0', 2)
       if (type === 'P' && prepared.size >= maxStatements) prepared.clear()
-      if (type === 'P') prepared.set(first, statementName(second))
+      if (type === 'P') prepared.set(first, statementName(second, 'postgres'))
       if (type === 'B') names.push(prepared.get(second) ?? 'statement')
-      if (type === 'Q') names.push(statementName(first))
+      if (type === 'Q') names.push(statementName(first, 'postgres'))
       types += type
     }
     const isWhole = isBetweenRequests && /^[^QS]*[QS]$/.test(types)
@@ -180,24 +180,4 @@ function failingQuery(): Buffer {
   )
   query.writeInt32BE(query.length - 1, 1)
   return query
-}
-
-const commentOrLiteral = /--.*|\/\*[\s\S]*?(\*\/|$)|'(\\.|[^'])*('|$)|(\$[a-z_]*\$)[\s\S]*?(\4|$)/gi
-
-/** A query whose first statement only prepares the rest is named as `UPDATE a after SET`. */
-function statementName(sql: string): string {
-  const text = sql.replace(commentOrLiteral, ' ').replace(/^\s*BEGIN\s*;|["`]/gi, '')
-  const whole = verbAndTable(text)
-  if (!unnamedInSql.test(whole)) return whole
-  const statements = text.split(';').map(verbAndTable)
-  const later = statements.find(each => !unnamedInSql.test(each))
-  return later === undefined ? whole : `${later} after ${whole}`
-}
-
-function verbAndTable(text: string): string {
-  const verb = /[a-z]+/i.exec(text)?.[0].toUpperCase() ?? ''
-  const write = /(?:^|[()])\s*(INSERT\s+INTO|UPDATE|DELETE\s+FROM)\s+([\w.]{1,100})/i.exec(text)
-  if (write) return `${write[1]?.toUpperCase().replace(/\s+/, ' ')} ${write[2]}`
-  const table = /\bFROM\s+([\w.]{1,100})/i.exec(text)?.[1]
-  return table === undefined ? verb : `${verb} FROM ${table}`
 }
