@@ -13,7 +13,7 @@ test.each([
   [['--', 'no-such-program'], /did not start: .*ENOENT/],
   [['--', 'sh', '-c', 'echo no config; exit 3'], /exited with code 3.*no config/s],
   [['--relay-port', 'DB=1', ...idle], /must be Kafka or a variable of dependencies/],
-  [idle, /no fault was injected/],
+  [idle, /inconclusive: no fault was injected/],
   [
     ['--timeout-ms', '1', '--check', 'echo none for $KLAMM_RUN_ID; false', ...idle],
     /without faults must pass.*none for \d{9}/s,
@@ -24,15 +24,15 @@ test.each([
   expect(code).not.toBe(0)
 })
 
-test.each([
-  [1, []],
-  [12, ['--fail-on-gaps']],
-])('a first start that takes too long exits with %i, given %j', async (expected, flags) => {
-  const args = [...flags, '--start-timeout-ms', '100', '--', 'sleep', '600']
-  const { code, err } = await finished(search(...args))
-  expect(err).toMatch(/inconclusive: .*did not connect .*KAFKA_BROKERS.*--start-timeout-ms/)
-  expect(code).toBe(expected)
-})
+test.each([[[]], [['--fail-on-gaps']]])(
+  'a first start that takes too long exits with 12, given %j',
+  async flags => {
+    const args = [...flags, '--start-timeout-ms', '100', '--', 'sleep', '600']
+    const { code, err } = await finished(search(...args))
+    expect(err).toMatch(/inconclusive: .*did not connect .*KAFKA_BROKERS.*--start-timeout-ms/)
+    expect(code).toBe(12)
+  },
+)
 
 test('the service and check keep an inherited KAFKA_BROKER, with a warning', async () => {
   const show = (who: string): string => `echo ${who} has $KAFKA_BROKER`

@@ -31,9 +31,9 @@ for (const side of sides) {
     const options = await optionsOf(file, shop, side === 'twins')
     const startMs = performance.now()
     const { isRight, text } = await findBugs({ ...options, lateResultMs, log }).then(
-      ({ covered, notReached, gaps = [] }) => ({
-        isRight: side === 'twins' && gaps.length === 0,
-        text: `passed ${covered.length} runs, ${notReached.length} not reached, ${gaps.length} gaps`,
+      ({ covered, notReached }) => ({
+        isRight: side === 'twins',
+        text: `passed ${covered.length} runs, ${notReached.length} not reached`,
       }),
       error => {
         if (!(error instanceof BugFoundError)) return { isRight: false, text: error.stack }

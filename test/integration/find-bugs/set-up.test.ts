@@ -37,12 +37,24 @@ async function search(more: Partial<FindBugsOptions>) {
   }).catch(error => error)
 }
 
-test.concurrent('a server without a relay is a gap, which failOnGaps does not pass', async () => {
+test.concurrent('a server without a relay is a gap, which does not pass', async () => {
   const only = 'delay:Kafka OffsetCommit orders'
-  const error = await search({ dependencies: {}, env: variables, only, failOnGaps: true })
+  const error = await search({ dependencies: {}, env: variables, only })
   expect(error).toBeInstanceOf(InconclusiveError)
   const gap = new RegExp(`:${variables.STORE_PORT} has no relay.*--dependency STORE_PORT`)
   expect(error.report).toMatchObject({ covered: [only], gaps: [expect.stringMatching(gap)] })
+})
+
+test.concurrent('a start at the end and a check that cannot fail pass only if accepted', async () => {
+  const options = { env: { FROM_END: '1' }, check: () => true, only: failedPut }
+  const error = await search({ ...options, skip: ['check-without-act'] })
+  expect(error).toBeInstanceOf(InconclusiveError)
+  expect(error.report).toMatchObject({
+    gaps: [expect.stringMatching(/start at the end of "orders".*--skip 'starts-at-end'/)],
+    warnings: expect.arrayContaining([expect.stringContaining('check passes without act')]),
+  })
+  const skip = ['check-without-act', 'starts-at-end']
+  expect(await search({ ...options, skip })).toMatchObject({ covered: [failedPut], gaps: [] })
 })
 
 test.concurrent('a service with fixed addresses gets its faults', async () => {
@@ -60,13 +72,14 @@ test.concurrent('a report says if the service commits nothing even without fault
   expect(message).toMatch(/^found a bug.*has not committed all its records, even while idle$/s)
 })
 
-test.concurrent('a bug and a pass name a request whose version is too old', async () => {
-  const env = { OLD_COMMIT: '1' }
-  const warning = 'the service sent OffsetCommit v1, but the brokers need v2 or later'
-  const { message } = await search({ env, only: failedPut, lateResultMs: 0 })
-  expect(message).toMatch(new RegExp(`^found a bug.*\nwarning: ${warning}`, 's'))
-  const { warnings } = await search({ env, only: 'delay:Kafka OffsetCommit orders' })
-  expect(warnings).toContainEqual(expect.stringContaining(warning))
+test.concurrent('a request that the brokers refuse allows no verdict, unless accepted', async () => {
+  const options = { env: { OLD_REQUEST: '1' }, only: failedPut, lateResultMs: 0 }
+  const refusal = 'the service sent OffsetFetch v0, but the brokers need v1 to'
+  const error = await search(options)
+  expect(error).toBeInstanceOf(InconclusiveError)
+  expect(error.message).toMatch(new RegExp(`^inconclusive: ${refusal}.*'refused-requests'$`))
+  const { message } = await search({ ...options, skip: ['refused-requests'] })
+  expect(message).toMatch(new RegExp(`^found a bug.*\nwarning: ${refusal}`, 's'))
 })
 
 test.concurrent('a fixed port that is in use is refused', async () => {

@@ -28,12 +28,12 @@ export function searchFlags(): Option[] {
     new Option('--check <command>', 'a shell command that exits with 0 if the result is right'),
     list('--dependency <variable[=url]>', 'a variable with an address whose requests get faults'),
     list('--relay-port <name=port>', 'a fixed port for the relay of Kafka or of a dependency'),
-    new Option('--fail-on-gaps', 'exit with 12 if a server got no fault, or a limit is too short'),
+    new Option('--fail-on-gaps', 'has no effect').hideHelp(),
     list('--allow-host <host>', 'another host on which a dependency may be'),
     number('--instances <count>', 'with 2, instances are also frozen (default: 1)'),
     new Option('--ready <text>', 'what the service prints once it takes work'),
     new Option('--only <fault>', 'try only this fault from a report'),
-    list('--skip <text>', 'omit the faults whose names contain this'),
+    list('--skip <text>', 'omit the faults whose names contain this, or accept this gap'),
     number('--pairs-for-ms <ms>', 'how long to try pairs of faults (default: 30000)'),
     number('--timeout-ms <ms>', 'how long to wait for a result (default: 15000)'),
     number('--late-result-ms <ms>', 'that wait once all work is acknowledged (default: the same)'),
@@ -77,8 +77,7 @@ export async function searchService(command: readonly string[], flags: SearchFla
   try {
     await findBugs({ ...options, ...callbacks, ...named, command })
   } catch (error) {
-    // A limit that is too short even without a fault has always had the code of a ConfigError.
-    if (error instanceof InconclusiveError && (error.fault !== undefined || options.failOnGaps)) {
+    if (error instanceof InconclusiveError) {
       printStatus(`klamm: ${error.message}`)
       throw new Exit('inconclusive')
     }

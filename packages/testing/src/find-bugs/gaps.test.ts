@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { dependenciesOf } from './dependencies.ts'
-import { connectionGaps, dependencyGaps, type Sightings } from './gaps.ts'
+import { connectionGaps, dependencyGaps, type Sightings, setUpGaps } from './gaps.ts'
 
 const local = (port: number) => ({ host: '127.0.0.1', port })
 const seen: Sightings = {
@@ -30,6 +30,19 @@ test.each([{ failure: 'EACCES' }, { peers: [] }])('with %j the system cannot tel
 
 test('a detached process is a gap', () => {
   expect(connectionGaps({ ...seen, detachedPid: 77 })[0]?.text).toMatch(/process 77 .* group/)
+})
+
+test('whatever else leaves a part untested is a gap with a name', () => {
+  const observed = { startsAtEnd: ['a'], passesWithoutWork: true, watchedOnly: 9 }
+  expect(setUpGaps({ ...seen, targets: [] }, observed).map(({ subject }) => subject)).toEqual([
+    'starts-at-end',
+    'check-without-act',
+    'no-kafka',
+    'schema-registry',
+    'too-many-requests',
+  ])
+  const fine = { startsAtEnd: [], passesWithoutWork: false, watchedOnly: undefined }
+  expect(setUpGaps({ ...seen, peers: [local(1)] }, fine)).toEqual([])
 })
 
 test('each dependency without a fault is a gap', () => {

@@ -1,4 +1,4 @@
-// Decides which connections and dependencies a search has missed, and how to reach each.
+// Decides what a search has left untested, and how to close each gap.
 
 import { type Dependency, isLoopback, locate, type Variables } from './dependencies.ts'
 import type { Address } from './sockets.ts'
@@ -83,6 +83,49 @@ export function dependencyGaps(seen: Sightings, faulted: readonly string[]): Gap
         : `the service never connected to the address that it got for ${variable}`
       return { subject: variable, text }
     })
+}
+
+/** What the runs without faults have shown. */
+export interface Observations {
+  /** The topics whose end the service looked up, without committing that position. */
+  readonly startsAtEnd: readonly string[]
+  readonly passesWithoutWork: boolean
+  /** The limit, if a run had more requests than are watched. */
+  readonly watchedOnly: number | undefined
+}
+
+/** `skip` also omits the faults that contain a subject, so these are no likely part of a request. */
+export function setUpGaps(seen: Sightings, observed: Observations): Gap[] {
+  const gaps: Gap[] = observed.startsAtEnd.map(topic => ({
+    subject: 'starts-at-end',
+    text:
+      `the service seems to start at the end of "${topic}", so a crash before a partition's ` +
+      'first commit loses records; set fromBeginning or auto.offset.reset=earliest',
+  }))
+  const add = (subject: string, text: string): void => void gaps.push({ subject, text })
+  if (observed.passesWithoutWork)
+    add('check-without-act', 'check passes without act, so it cannot notice lost work')
+  if (!seen.targets.includes('Kafka'))
+    add('no-kafka', 'the service never connected to the address that it got for Kafka')
+  if (seen.peers.some(({ host, port }) => isLoopback(host) && seen.registryPorts.includes(port)))
+    add('schema-registry', 'the requests to the schema registry got no faults')
+  if (observed.watchedOnly !== undefined) {
+    const text = `only the first ${observed.watchedOnly} requests were watched; give act less work`
+    add('too-many-requests', text)
+  }
+  return gaps
+}
+
+/** Neither a pass nor a failure holds for brokers that accept such a request. */
+export function refusalGaps(refusals: Iterable<string>): Gap[] {
+  return [...refusals].map(request => ({
+    subject: 'refused-requests',
+    text: `the service sent ${request}; update its Kafka client, or set the Kafka version in it`,
+  }))
+}
+
+export function withWaiver({ subject, text }: Gap): string {
+  return `${text}. To accept this gap, add '${subject}' to skip, or pass --skip '${subject}'`
 }
 
 /** The result has gone somewhere, also if no connection was seen. */

@@ -3,12 +3,12 @@
 
 import type { FindBugsOptions, FindBugsReport } from './types.ts'
 
+export { InconclusiveError } from '../inconclusive-error.ts'
 export {
   BugFoundError,
   type FindBugsOptions,
   type FindBugsReport,
   type FoundBug,
-  InconclusiveError,
 } from './types.ts'
 
 /**

@@ -39,6 +39,7 @@ type Readers = {
 
 /** KafkaJS notices a rebalance only between fetches, which wait for 5 s. */
 const maxFetchWaitMs = 500
+const maxRefusals = 20
 const latestTimestamp = -1
 /** What a worker sends without having a job, or on a timer. */
 const upkeep = /^(claim|sweep|extend|listen|setMeta|subscribe|declareSchedulers)$/
@@ -192,16 +193,12 @@ export function kafkaProtocol(context: KafkaContext): Protocol {
   const read = (frame: Buffer): { bytes: Buffer; request?: Request | undefined } => {
     const { apiKey, apiVersion, correlationId, clientId, bodyOffset } =
       wire.peekRequestHeader(frame)
+    const refusal = refusalOf(apiKey, apiVersion)
+    if (refusal !== undefined && context.work.refusals.size < maxRefusals)
+      context.work.refusals.add(refusal)
     const row: unknown = readers[wire.apiNameOf(apiKey) as keyof Readers]
     if (row === undefined) return { bytes: framed(frame) }
     const [schema, reader] = row as [wire.ApiSchema, Reader<wire.ApiSchema>]
-    const [oldest] = schema.versions
-    if (apiVersion < oldest) {
-      context.work.refusals.add(
-        `the service sent ${schema.name} v${apiVersion}, but the brokers need v${oldest} or later; ` +
-          'update its Kafka client, or the verdict may not hold for brokers that accept it',
-      )
-    }
     const body = wire.decodeRequest(schema, apiVersion, frame, bodyOffset)
     const { name, error, onResponse, ...facts } = reader(body, context)
     const hurried = { ...body, maxWaitMs: maxFetchWaitMs }
@@ -236,6 +233,19 @@ export function kafkaProtocol(context: KafkaContext): Protocol {
         return readResponse?.(frame) ?? { bytes: framed(frame), answers: [] }
       }),
   }
+}
+
+/** Describes a request at which the brokers close the connection. */
+function refusalOf(apiKey: number, version: number): string | undefined {
+  const name = wire.apiNameOf(apiKey)
+  // Clients negotiate with a version that may be too new, and get a response.
+  if (name === 'ApiVersions') return undefined
+  const schema: wire.ApiSchema | undefined = name && Reflect.get(wire, name)
+  if (schema?.versions === undefined)
+    return `${name ?? `the API ${apiKey}`}, which the brokers do not have`
+  const [oldest, newest] = schema.versions
+  if (version >= oldest && version <= newest) return undefined
+  return `${name} v${version}, but the brokers need v${oldest} to v${newest}`
 }
 
 /** Returns whether the response had a broker's address. */

@@ -94,5 +94,6 @@ export function passText(report: FindBugsReport): string {
       : []),
     'not seen: files, Unix sockets, and connections that last only milliseconds',
     ...warnings.map(text => `warning: ${oneLine(text)}`),
+    ...gaps.map(text => `gap: ${text}`),
   ].join('\n')
 }

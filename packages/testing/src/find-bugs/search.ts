@@ -4,9 +4,19 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
 import { systemCode } from '@klamm/base/node'
+import { InconclusiveError } from '../inconclusive-error.ts'
 import { startTestCluster } from '../test-cluster/test-cluster.ts'
 import type { Dependency } from './dependencies.ts'
-import { connectionGaps, dependencyGaps, type Gap, type Sightings, unseenResult } from './gaps.ts'
+import {
+  connectionGaps,
+  dependencyGaps,
+  type Gap,
+  refusalGaps,
+  type Sightings,
+  setUpGaps,
+  unseenResult,
+  withWaiver,
+} from './gaps.ts'
 import { cheapFirst, faultsAt, maxNth, nameOf, orderPairs, type Plan, parsePlan } from './plan.ts'
 import { type Sent, suspectsIn, timerPauseMs } from './polls.ts'
 import { bugText, eventsOf, passText, type Result, runText } from './report.ts'
@@ -14,13 +24,7 @@ import { maxEvents, maxRounds, now } from './run.ts'
 import { maxPauseMs, notRestarted, raiseStartLimit, Service } from './service.ts'
 import { clusterOptions, type Settings, settingsOf } from './settings.ts'
 import { oneLine } from './text.ts'
-import {
-  BugFoundError,
-  type FindBugsOptions,
-  type FindBugsReport,
-  type FoundBug,
-  InconclusiveError,
-} from './types.ts'
+import { BugFoundError, type FindBugsOptions, type FindBugsReport, type FoundBug } from './types.ts'
 import { Work } from './work.ts'
 
 const repeatCount = 2
@@ -44,12 +48,30 @@ export async function search(options: FindBugsOptions): Promise<FindBugsReport> 
   if (process.env.KAFKA_BROKER && !('KAFKA_BROKER' in { ...options.env, ...options.dependencies }))
     settings.log(inheritedBroker)
   settings.log('starting the service')
-  await service.start()
-  const report = await new Search(service).run()
-  if (settings.failOnGaps && report.gaps?.length)
-    throw new InconclusiveError(`failOnGaps is set\n${passText(report)}`, { report })
+  let report: FindBugsReport
+  try {
+    await service.start()
+    report = await new Search(service).run()
+  } catch (error) {
+    if (error instanceof ConfigError && !(error instanceof Refused))
+      checkRefusals(service, error.message)
+    throw error
+  }
+  if (report.gaps?.length) throw new InconclusiveError(passText(report), { report })
   settings.log(passText(report))
   return report
+}
+
+function unaccepted(gaps: readonly Gap[], { skip = [] }: Settings): string[] {
+  return gaps.filter(({ subject }) => !skip.includes(subject)).map(withWaiver)
+}
+
+class Refused extends InconclusiveError {}
+
+/** A request that the brokers refuse may be the cause of any failure, and may hide any bug. */
+function checkRefusals({ work, settings }: Service, ...seen: string[]): void {
+  const gaps = unaccepted(refusalGaps(work.refusals), settings)
+  if (gaps.length > 0) throw new Refused([...gaps, ...seen].join('\n'))
 }
 
 async function checkReachable(dependency: Dependency, settings: Settings): Promise<void> {
@@ -78,6 +100,7 @@ class Search {
   readonly #warnings: string[] = []
   /** How `check` fails for an id without work, with that id removed. */
   #withoutWork: string | undefined
+  #startsAtEnd: readonly string[] = []
   /** The requests of a run without faults. */
   #usual: readonly Sent[] = []
 
@@ -88,6 +111,7 @@ class Search {
   async run(): Promise<FindBugsReport> {
     const { only, instances, pairsForMs, skip = [] } = this.#service.settings
     const points = await this.#watch()
+    checkRefusals(this.#service)
     // `only` may name a slow poll.
     for (const { point } of only ?? [])
       if (!points.includes(point)) this.#service.polling.delete(point)
@@ -108,7 +132,8 @@ class Search {
     if (this.#covered.length === 0) {
       const sent =
         [...new Set(points)].join('; ') || 'nothing that a relay saw; name its dependencies'
-      throw this.#failure(`no fault was injected. Without faults, the service sent: ${sent}`)
+      const what = `no fault was injected. Without faults, the service sent: ${sent}`
+      throw new InconclusiveError(this.#withGaps(what))
     }
     const ordered = orderPairs(groups, [...points, ...startKeys])
     const pairs = cheapFirst(ordered.filter(isWanted), startMs)
@@ -117,9 +142,18 @@ class Search {
     for (const plan of pairs)
       if (now() < endMs) await this.#try(plan, `pair ${++tried}/${pairs.length}`)
     const excluded = all.filter(plan => only !== undefined || !isWanted(plan)).map(nameOf)
-    const found = this.#gaps(excluded)
-    const gaps = found.filter(each => !skip.includes(each.subject)).map(({ text }) => text)
-    const warnings = [...found.map(({ text }) => text), ...this.#warnings, ...this.#limits(points)]
+    const found = [
+      ...this.#gaps(excluded),
+      ...this.#setUpGaps(points),
+      ...refusalGaps(this.#service.work.refusals),
+    ]
+    const gaps = unaccepted(found, this.#service.settings)
+    const accepted = found.filter(({ subject }) => skip.includes(subject))
+    const warnings = [
+      ...accepted.map(({ text }) => text),
+      ...this.#warnings,
+      ...this.#limits(points),
+    ]
     const pairsLeft = pairs.length - tried
     return { covered: this.#covered, notReached: this.#notReached, pairsLeft, gaps, warnings }
   }
@@ -133,12 +167,7 @@ class Search {
     const uncommitted = service.instances.flatMap(({ holdings }) =>
       holdings.committed.size === 0 ? [...holdings.startsAtEnd] : [],
     )
-    for (const topic of new Set(uncommitted)) {
-      this.#warnings.push(
-        `the service seems to start at the end of "${topic}", so a crash before a partition's ` +
-          'first commit loses records; set fromBeginning or auto.offset.reset=earliest',
-      )
-    }
+    this.#startsAtEnd = [...new Set(uncommitted)]
     const { timeoutMs, lateResultMs } = service.settings
     const watched = new Set<string>()
     for (let round = 1; ; round++) {
@@ -147,7 +176,7 @@ class Search {
       if (result.error !== undefined) {
         const what = `a run without faults must pass, but it failed\n${runText(result)}`
         const hint = '\nIf the service was still starting, set ready or --ready'
-        throw this.#failure(result.run.sent.length > 0 ? what : what + hint)
+        throw new ConfigError(this.#withGaps(result.run.sent.length > 0 ? what : what + hint))
       }
       for (const each of result.left) service.ignored.add(each)
       const { acknowledgement } = result.run.pauses
@@ -162,9 +191,10 @@ class Search {
       if (suspects.length > 0) await service.confirmPolls(suspects)
     }
     service.endLearning()
-    for (const { text } of connectionGaps(this.#sightings()))
-      service.settings.log(`warning: ${text}`)
     const { pauses, points, sent } = service.run
+    // The search goes on, because it may still find a bug.
+    const known = [...connectionGaps(this.#sightings()), ...this.#setUpGaps(points)]
+    for (const text of unaccepted(known, service.settings)) service.settings.log(`gap: ${text}`)
     this.#usual = sent
     const pauseMs = Math.max(pauses.other, service.pollIntervalMs)
     service.quietMs = Math.min(maxPauseMs, service.quietMs + pauseMs)
@@ -214,6 +244,7 @@ class Search {
     }
     if (error !== undefined && (await service.passes(run.id)))
       await this.#ruleOutDelay(plan, first, last)
+    checkRefusals(service, `this may be why a run failed after ${nameOf(plan)}`, runText(first))
     const finished = error?.replaceAll(run.id, '') === this.#withoutWork ? 'missing' : 'wrong'
     const bug: FoundBug = {
       fault: nameOf(plan),
@@ -226,7 +257,7 @@ class Search {
     }
     // A client whose commits the brokers refuse also loses records, but for another reason.
     const notes = [...service.ignored].map(text => `warning: ${oneLine(text)}, even while idle`)
-    for (const text of service.work.refusals) notes.push(`warning: ${text}`)
+    for (const { text } of refusalGaps(service.work.refusals)) notes.push(`warning: ${text}`)
     return new BugFoundError([bugText(bug, first), ...notes].join('\n'), bug)
   }
 
@@ -273,9 +304,9 @@ class Search {
   }
 
   /** A connection without a relay may be the cause. */
-  #failure(what: string): ConfigError {
+  #withGaps(what: string): string {
     const gaps = connectionGaps(this.#sightings()).map(({ text }) => `warning: ${text}`)
-    return new ConfigError([what, ...gaps].join('\n'))
+    return [what, ...gaps].join('\n')
   }
 
   /** `excluded` names the faults that the options omit. */
@@ -295,25 +326,25 @@ class Search {
     return isBlind ? [...gaps, unseenResult] : gaps
   }
 
+  #setUpGaps(points: readonly string[]): Gap[] {
+    return setUpGaps(this.#sightings(), {
+      startsAtEnd: this.#startsAtEnd,
+      passesWithoutWork: this.#withoutWork === undefined,
+      watchedOnly: points.length >= maxEvents ? maxEvents : undefined,
+    })
+  }
+
   *#limits(points: readonly string[]): Iterable<string> {
-    const { instances, polling, ignored } = this.#service
-    if (this.#withoutWork === undefined) yield 'check passes without act, so it may miss lost work'
-    if (!instances.some(({ targets }) => targets.has('Kafka')))
-      yield 'the service never connected to the address that it got for Kafka'
+    const { polling, ignored } = this.#service
     for (const key of polling) {
       if (!this.#usual.some(each => each.key === key))
         yield `${key} got no faults, because the idle service sends it`
       else if (/ request( \(EXECUTE\))?$/.test(key))
         yield `${key} got faults only where it has the id, because the idle service sends it`
     }
-    const { peers, registryPorts } = this.#sightings()
-    if (peers.some(({ port }) => registryPorts.includes(port)))
-      yield 'the requests to the schema registry got no faults'
     for (const [point, { length }] of Map.groupBy(points, each => each))
       if (length > maxNth(point))
         yield `${point} came ${length} times; the first ${maxNth(point)} got faults`
-    if (points.length >= maxEvents) yield `only the first ${maxEvents} requests were watched`
     for (const text of ignored) yield `${text}, even while idle; runs stopped waiting for that`
-    yield* this.#service.work.refusals
   }
 }

@@ -3,6 +3,7 @@
 import { randomInt } from 'node:crypto'
 import { ConfigError, untilAborted, waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
+import { InconclusiveError } from '../inconclusive-error.ts'
 import type { TestCluster } from '../test-cluster/test-cluster.ts'
 import { Connections } from './connections.ts'
 import type { Stage } from './holdings.ts'
@@ -12,7 +13,6 @@ import { pollsIn, timerPauseMs, toDependencies } from './polls.ts'
 import { outputSection, type Result } from './report.ts'
 import { now, pollMs, Run } from './run.ts'
 import type { Settings } from './settings.ts'
-import { InconclusiveError } from './types.ts'
 import type { Work } from './work.ts'
 
 /** A service that has connected, but takes no records or jobs, counts as started after this. */

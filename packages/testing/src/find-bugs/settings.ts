@@ -37,7 +37,7 @@ export function settingsOf(options: FindBugsOptions): Settings {
   const { command, act, check, cwd = '.', ready = '', allowHosts = [], skip = [] } = options
   const { instances = 1, pairsForMs = 30_000, timeoutMs = 15_000 } = options
   const { lateResultMs = timeoutMs } = options
-  const { startTimeoutMs = 60_000, dependencies = {}, env = {}, failOnGaps = false } = options
+  const { startTimeoutMs = 60_000, dependencies = {}, env = {} } = options
   const { log = (line: string) => void process.stderr.write(`${line}\n`) } = options
   const words = [command].flat()
   if (!isTexts(words) || !words[0]?.trim()) reject('command', "such as 'node service.js'", command)
@@ -54,7 +54,6 @@ export function settingsOf(options: FindBugsOptions): Settings {
   checkInteger('timeoutMs', timeoutMs, 1)
   checkInteger('startTimeoutMs', startTimeoutMs, 1)
   checkInteger('lateResultMs', lateResultMs, 0)
-  if (typeof failOnGaps !== 'boolean') reject('failOnGaps', 'true or false', failOnGaps)
   if (!types.isRegExp(ready)) checkText('ready', ready)
   checkText('cwd', cwd)
   if (!statSync(cwd, { throwIfNoEntry: false })?.isDirectory()) reject('cwd', 'a directory', cwd)

@@ -1,6 +1,5 @@
 // The public types of `findBugs`.
 
-import { ConfigError } from '@klamm/base/env'
 import type { TestCluster, TestClusterSpec } from '../test-cluster/test-cluster.ts'
 
 /** Options of `findBugs`. `topics`, `config` and the like are those of its test cluster. */
@@ -31,8 +30,6 @@ export interface FindBugsOptions
    * the variable of a dependency. `Kafka` may have one for each broker. It needs `instances: 1`.
    */
   readonly relayPorts?: Readonly<Record<string, number | readonly number[]>> | undefined
-  /** Rejects with InconclusiveError instead of a pass that has `gaps`. Default: false. */
-  readonly failOnGaps?: boolean | undefined
   /** The hosts other than this machine on which a dependency may be. */
   readonly allowHosts?: readonly string[] | undefined
   /** Variables for the service, in addition to those of this process. */
@@ -46,8 +43,8 @@ export interface FindBugsOptions
   /** Tries only this fault or pair, as a report names it. */
   readonly only?: string | undefined
   /**
-   * Omits the faults whose names contain one of these, such as `lose:` or `POST /mail`. The address
-   * or variable of a gap accepts that gap.
+   * Omits the faults whose names contain one of these, such as `lose:` or `POST /mail`. The name of
+   * a gap accepts that gap.
    */
   readonly skip?: readonly string[] | undefined
   /** How long to try pairs of faults after all single ones, in ms. Default: 30 s. */
@@ -79,9 +76,9 @@ export interface FindBugsReport {
   readonly notReached: readonly string[]
   /** How many pairs `pairsForMs` left no time for. */
   readonly pairsLeft: number
-  /** The connections and dependencies that got no fault, each with what to change. */
+  /** What the search could not test, each with what to change. A pass has none. */
   readonly gaps?: readonly string[]
-  /** The gaps, and everything else that the pass says nothing about. */
+  /** The gaps that `skip` has accepted, and the other limits of the search. */
   readonly warnings: readonly string[]
 }
 
@@ -104,23 +101,6 @@ export interface FoundBug {
   readonly recurred: number
   /** The last 64 KiB that the service printed in the run, without passwords. */
   readonly output: string
-}
-
-/**
- * `findBugs` can say neither that there is a bug nor that there is none: a time limit was too
- * short, or `failOnGaps` is set and the search has gaps. The message says what to change.
- */
-export class InconclusiveError extends ConfigError {
-  /** What the search has covered, if it came to its end. */
-  readonly report: FindBugsReport | undefined
-  /** The fault after which something came late, as `only` takes it. */
-  readonly fault: string | undefined
-
-  constructor(why: string, known: { report?: FindBugsReport; fault?: string } = {}) {
-    super(`inconclusive: ${why}`)
-    this.report = known.report
-    this.fault = known.fault
-  }
 }
 
 /** `findBugs` has found a bug. The message is the whole report. */

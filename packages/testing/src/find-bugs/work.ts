@@ -20,7 +20,7 @@ const soonMs = 5_000
 export class Work {
   readonly groupIds = new Set<string>()
   readonly queueTopics = new Set<string>()
-  /** Says which of the service's requests are too old for the brokers. */
+  /** The APIs and versions of the service's requests that the brokers do not support. */
   readonly refusals = new Set<string>()
   readonly #cluster: TestCluster
   readonly #kafka: Kafka

@@ -18,15 +18,15 @@ async function save(id: string, path = 'orders'): Promise<void> {
   if (!ok && LATE_MS) void setTimeout(Number(LATE_MS)).then(() => save(id, 'retries'))
 }
 
-if (process.env.OLD_COMMIT) {
-  // The header of an OffsetCommit v1, which sarama 1.38 sends by default.
+if (process.env.OLD_REQUEST) {
+  // The header of an OffsetFetch v0.
   const socket = connect(Number(KAFKA_BROKER?.split(':')[1]), '127.0.0.1')
-  socket.on('error', () => {}).end(Buffer.from('0000000a0008000100000001ffff', 'hex'))
+  socket.on('error', () => {}).end(Buffer.from('0000000a0009000000000001ffff', 'hex'))
 }
 
 const kafka = new Kafka({ brokers: [`${BROKER ?? KAFKA_BROKER}`], logLevel: logLevel.ERROR })
 const consumer = kafka.consumer({ groupId: 'billing' })
-await consumer.subscribe({ topic: 'orders', fromBeginning: true })
+await consumer.subscribe({ topic: 'orders', fromBeginning: !process.env.FROM_END })
 await consumer.run({
   autoCommit: !process.env.NO_COMMITS,
   eachMessage: ({ message }) => save(`${message.value}`),
