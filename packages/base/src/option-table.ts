@@ -182,7 +182,7 @@ const testing = {
   waitForJob: call,
   'clock.advance': 'waitMs',
   simulate: `seeds firstSeed seed replay aim failReal locks realTimeout brokers config faults
-    limit`,
+    limit acceptGaps`,
 } as const
 
 const kafkaJsRetry = 'maxRetryTime initialRetryTime factor multiplier retries restartOnFailure'

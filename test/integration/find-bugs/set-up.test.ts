@@ -57,6 +57,14 @@ test.concurrent('a start at the end and a check that cannot fail pass only if ac
   expect(await search({ ...options, skip })).toMatchObject({ covered: [failedPut], gaps: [] })
 })
 
+test.concurrent('a consumer that commits its start at the end has no gap', async () => {
+  const command = await commandOf('commits-start.ts')
+  expect(await search({ command, only: failedPut })).toMatchObject({
+    covered: [failedPut],
+    gaps: [],
+  })
+})
+
 test.concurrent('a service with fixed addresses gets its faults', async () => {
   const [Kafka, STORE_PORT] = [await freePorts(1), await freePorts(1)]
   const fixed = [`BROKER=localhost:${Kafka}`, `STORE_PORT=${STORE_PORT}`]

@@ -98,7 +98,8 @@ const programs: Readonly<Record<string, (sql: Sql, hasBug: boolean) => Program>>
     start: () =>
       work(async id => {
         const written = sql(insertOnce, id)
-        if (!hasBug) await written
+        if (hasBug) written.catch(() => {})
+        else await written
         await sql(mark, id)
       }),
   }),

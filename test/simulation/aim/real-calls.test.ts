@@ -43,7 +43,7 @@ async function chargeAll(
   await world.heal()
 }
 
-test('failReal finds a swallowed error and replays it, and a handler that throws passes', async () => {
+test('a swallowed error is found and replayed, and a handler that throws passes', async () => {
   const inserting =
     (onError?: () => void): Body =>
     async world => {
@@ -51,14 +51,14 @@ test('failReal finds a swallowed error and replays it, and a handler that throws
       await chargeAll(world, order => world.real(async () => rows.add(order)).catch(onError))
       assert.ok(rows.size === 4, 'lost')
     }
-  const [options, swallowing] = [{ failReal: true, faults: [] }, inserting(() => {})]
+  const [options, swallowing] = [{}, inserting(() => {})]
   const message = `${await run(options, swallowing).catch(String)}`
   expect(message).toMatch(/lost.*1 fault.*given an error before its 1st real\(\) call/s)
   const [, seed, replay = ''] = /seed: (\d+), replay: '(.*)'/.exec(message) ?? []
   expect(await run({ ...options, seed: Number(seed), replay }, swallowing).catch(String)).toBe(
     message,
   )
-  await run({ failReal: true }, inserting())
+  await run({}, inserting())
   expect(output).toMatch(/failed real\(\) calls: [1-9]/)
   await expect(run({ failReal: true, aim: false }, swallowing)).rejects.toThrow('aim: false')
 })
@@ -115,7 +115,7 @@ test('an undeclared lock across calls fails the run, with its place and the opti
 })
 
 test('with declared locks, calls wait for each other, and a duplicate is still found', async () => {
-  await run({ locks: true, failReal: true }, locking(4))
+  await run({ locks: true }, locking(4))
   expect(output).toMatch(/failed real\(\) calls: [1-9]/)
   expect(output).not.toContain('has taken')
   await expect(run({ locks: true }, locking(1, false))).rejects.toThrow(/charged.*locks: true/s)
@@ -143,7 +143,7 @@ test('a stuck run rejects with the place of the call', async () => {
 })
 
 test('a fault outside handlers names the place of its call', async () => {
-  const route = run({ faults: ['killProcess'] }, async world => {
+  const route = run({ faults: ['killProcess'], failReal: false }, async world => {
     let open = 0
     world.program('api', async ({ real }) => {
       await real(async () => open++)
@@ -171,7 +171,7 @@ test('heal waits for the stalled jobs of BullMQ, and a failure names the job', a
         )
       })
       const queue = new Queue('q', { connection }, klammBackend(world.client()))
-      for (const order of [1, 2, 3]) await queue.add('charge', order)
+      for (const order of [1, 2, 3]) await queue.add('charge', order, { attempts: 5 })
       await world.heal()
       await world.until(() => new Set(rows).size === 3)
       assert.ok(rows.length === 3, 'twice')

@@ -1,6 +1,11 @@
 import { nodeClock } from '@klamm/base/node'
 import { defaultBroker, defaultClient } from 'klamm/queue'
-import { type SimulationOptions, simulate } from 'klamm/simulation'
+import {
+  InconclusiveError,
+  type Simulation,
+  type SimulationOptions,
+  simulate,
+} from 'klamm/simulation'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { billing, lateFailure, replayLineProblem, shop } from './shop.ts'
 
@@ -48,18 +53,51 @@ test('a pass reports its coverage, and recovery counts for no time limit', async
 })
 
 test('only the listed kinds of faults are aimed', async () => {
-  await runShop({ seeds: 2, faults: ['freeze'] })
+  await runShop({ seeds: 2, faults: ['freeze'], failReal: false })
   expect(output).toMatch(/kills inside handlers: 0, pauses inside handlers: [12]/)
   expect(output).toContain('never hit: charge of billing: between the return')
   await runShop({ seeds: 2, faults: ['killProcess'] })
   expect(output).toMatch(/kills inside handlers: [1-9], pauses inside handlers: 0/)
 })
 
-test('a pass that shows little gives a warning', async () => {
-  await simulate({ brokers: 1, seeds: 1 }, async world => world.program('idle', async () => {}))
-  expect(output).toContain('no fault touched the program')
-  await runShop({ seeds: 3 }, false)
-  expect(output).toContain('before its program had recovered')
+test('a program without work has no conclusion, even if it is killed at random', async () => {
+  let starts = 0
+  const idle = async (world: Simulation): Promise<void> => {
+    world.program('idle', async () => void starts++)
+    await world.until(() => starts > 1, '10m')
+    starts = 0
+  }
+  const options = { brokers: 1, seeds: 1, faults: ['killProcess'] } as const
+  const error = await simulate(options, idle).catch(error => error)
+  expect(error).toBeInstanceOf(InconclusiveError)
+  expect(error.message).toMatch(/no fault touched the program.*'untouched' to acceptGaps/)
+  expect(output).toBe('')
+  await simulate({ ...options, acceptGaps: ['untouched'] }, idle)
+})
+
+test('a run that ends before the recovery has no conclusion', async () => {
+  await expect(runShop({ seeds: 3 }, false)).rejects.toThrow(/^inconclusive: .*had recovered/)
+})
+
+test('a handler that gets its work only after the faults is a gap', async () => {
+  const late = async (world: Simulation): Promise<void> => {
+    world.program('mailer', async ({ client }) => {
+      const consumer = client().consumer({ groupId: 'mail', topics: ['t'], fromBeginning: true })
+      await consumer.run({ eachMessage: () => void (isRead = true) })
+    })
+    let isRead = false
+    await shop(world)
+    await world
+      .client()
+      .producer()
+      .send({ topic: 't', messages: [{ value: 'a' }] })
+    await world.until(() => isRead)
+  }
+  const options = { brokers: 1, seeds: 2 }
+  const message = `${await simulate(options, late).catch(String)}`
+  const [, name = ''] = /inconclusive: no fault struck .*add '(.*mail.*)' to/.exec(message) ?? []
+  expect(name, message).not.toBe('')
+  await simulate({ ...options, acceptGaps: [name] }, late)
 })
 
 test('each program has its own default client, and closes only its own workers', () =>

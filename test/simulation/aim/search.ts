@@ -1,10 +1,10 @@
 // Runs one of the programs with the default settings, and measures the search for its bug.
 
-import { simulate } from 'klamm/simulation'
+import { InconclusiveError, simulate } from 'klamm/simulation'
 import { testOf } from './programs.ts'
 
 export interface Search {
-  /** Undefined if all runs have passed. */
+  /** Undefined if the bug was missed, or the twin has passed. */
   readonly message: string | undefined
   readonly seeds: number
   /** CPU seconds until the first failure, and with its shrinking. */
@@ -28,7 +28,7 @@ export async function search(name: string, hasBug: boolean, number: number): Pro
     return body(world)
   }).then(
     () => undefined,
-    (error: Error) => error.message,
+    (error: Error) => (hasBug && error instanceof InconclusiveError ? undefined : error.message),
   )
   const faults = Number(/It fails with (\d+)/.exec(message ?? '')?.[1] ?? 0)
   const totalSeconds = elapsed()

@@ -10,7 +10,11 @@ import {
   checkDeploy,
   saveDeploySample,
 } from '../../../packages/testing/src/check-deploy/check-deploy.ts'
-import type { DeployBuild } from '../../../packages/testing/src/check-deploy/types.ts'
+import type {
+  DeployBuild,
+  DeployFinding,
+} from '../../../packages/testing/src/check-deploy/types.ts'
+import { InconclusiveError } from '../../../packages/testing/src/inconclusive-error.ts'
 import { type Code, withBuilds } from '../queue/builds.ts'
 
 const shared = { jobs: { order: { signals: { ok: typed(), yes: typed() } } } }
@@ -45,8 +49,27 @@ test("a renamed queue is a finding, unless it is declared as another service's",
       checkDeploy(buildOf(nap, {}, 'sales'), { against: world.client(), ...options })
     for (const options of [{}, { strict: true }, { otherQueues: [] }])
       await expect(check(options)).rejects.toThrow('orders  held (1)')
-    expect((await check({ otherQueues: [/^ord/] })).text).not.toContain('orders')
+    const allow = ({ queue }: DeployFinding): boolean => queue === ''
+    expect((await check({ otherQueues: [/^ord/], allow })).text).not.toContain('orders')
   }))
+
+test('a cluster without the queues and a sample without work allow no conclusion', async () => {
+  const to = join(temporaryDirectory(), 'sample.jsonl')
+  await withBuilds(shared, async ({ world, deploy, nap }) => {
+    const from = world.client()
+    const error = await checkDeploy(buildOf(nap, {}, 'sales'), { against: from }).catch(e => e)
+    expect(error).toBeInstanceOf(InconclusiveError)
+    expect(error.report.text).toContain('the cluster has no queue of the build')
+    await deploy(nap)
+    expect(await checkDeploy(buildOf(nap), { against: from })).toMatchObject({ jobs: 0 })
+    await saveDeploySample(buildOf(nap), { from, to })
+  })
+  const checked = checkDeploy(
+    buildOf(async () => {}),
+    { against: to },
+  )
+  await expect(checked).rejects.toThrow(/^inconclusive: .*the sample has no work/s)
+})
 
 test('a deleted undo and a renamed signal are findings', () =>
   withBuilds(shared, async ({ world, deploy, add, act, seen }) => {

@@ -12,7 +12,8 @@ import {
   readWork,
   type WorkerCode,
 } from '@klamm/client/internal/deploy-check'
-import { Findings, withProgress } from './findings.ts'
+import { InconclusiveError } from '../inconclusive-error.ts'
+import { Findings, isProblem, withProgress } from './findings.ts'
 import { readOtherQueues, type Workers } from './other-queues.ts'
 import { QueueCheck } from './queue-check.ts'
 import { type Line, omitsSimilar, readSample, sampled, writeSample } from './sample-file.ts'
@@ -23,12 +24,17 @@ const inFlight = { weight: 2_000, bytesPerWeight: 16 * 1024 }
 /** A replay needs a turn of the event loop for each step, and reading a file takes none. */
 const linesPerTurn = 16
 const maxTimeoutMs = 2 ** 31 - 1
+const nothingRead = {
+  sample: 'the sample has no work, so nothing was checked; save one while jobs wait',
+  cluster: 'the cluster has no queue of the build, so nothing was checked; is it the right one?',
+}
 const noWorker = 'the build has no worker for it'
 
 /**
  * Reports what a build would do to the stored jobs, events, settings and schedulers, and changes
- * nothing. Rejects if work would be held, rejected, failed or skipped, or could not be checked; the
- * error has the `report`. No step runs, but the code between a job's stored steps does.
+ * nothing. Rejects if work would be held, rejected, failed or skipped, and otherwise with
+ * InconclusiveError if some could not be checked. Both errors have the `report`. No step runs, but
+ * the code between a job's stored steps does.
  */
 export async function checkDeploy(
   build: DeployBuild,
@@ -50,13 +56,19 @@ export async function checkDeploy(
   await using core = (isFile(against) ? new Kafka({ brokers: ['127.0.0.1:1'] }) : against).core()
   const lines = isFile(against) ? readSample(against) : readCluster(core, workers, rules)
   const findings = new Findings(options)
-  await checkAll(core, workers, withProgress<Line>(lines), findings, rules)
+  const seen = await checkAll(core, workers, withProgress<Line>(lines), findings, rules)
+  // An empty queue is an answer only while it is empty, and a sample is used long after that.
+  if (!seen.hasWork && !findings.hasProblem && (isFile(against) || !seen.hasQueue))
+    findings.add('', ['unchecked', nothingRead[isFile(against) ? 'sample' : 'cluster']])
   const report = findings.report()
-  const isSafe = report.findings.every(
-    each => each.outcome === 'change' || each.outcome === 'note' || allow?.(each) === true,
-  )
-  if (isSafe) return report
-  const error = new Error(`the build is not known to be safe for the stored work:\n${report.text}`)
+  const problems = report.findings.filter(each => isProblem(each) && allow?.(each) !== true)
+  if (problems.length === 0) return report
+  const message = `the build is not known to be safe for the stored work:\n${report.text}`
+  if (problems.every(({ outcome }) => outcome === 'unchecked'))
+    throw new InconclusiveError(`${message}\nTo accept a finding, return true for it in allow`, {
+      report,
+    })
+  const error = new Error(message)
   throw Object.defineProperty(error, 'report', { value: report })
 }
 
@@ -131,7 +143,8 @@ async function checkAll(
   lines: AsyncIterable<Line>,
   findings: Findings,
   rules: Rules,
-): Promise<void> {
+): Promise<{ hasQueue: boolean; hasWork: boolean }> {
+  const seen = { hasQueue: false, hasWork: false }
   const [checks, unseen] = [new Map<string, QueueCheck>(), new Set(workers.keys())]
   const errors: unknown[] = []
   let [count, weight, onEnd] = [0, 0, (): void => {}]
@@ -149,6 +162,8 @@ async function checkAll(
       if (rules.isForeign(other ?? queue) || workers.has(other ?? '')) continue
       unseen.delete(queue)
       if (line.type === 'job') findings.counts.read += 1
+      if (line.type === 'queue') seen.hasQueue ||= line.states.normal !== 'missing'
+      else seen.hasWork ||= !('message' in line)
       if ('message' in line) addRemark(findings, line)
       else if (line.type === 'queue' && code)
         checks.set(queue, new QueueCheck(core, code, line, findings, rules.timeoutMs))
@@ -173,6 +188,7 @@ async function checkAll(
   if (errors.length > 0) throw errors[0]
   for (const check of checks.values()) await check.finish()
   for (const queue of unseen) findings.add(queue, ['unchecked', 'it is not in the sample'])
+  return seen
 }
 
 function weightOf(line: Line): number {

@@ -11,6 +11,10 @@ type Counted = DeployFinding & { count: number; ids: string[] }
 /** By outcome and queue, and then by message. */
 type Groups = Map<string, Map<string, Counted>>
 
+export function isProblem({ outcome }: DeployFinding): boolean {
+  return outcome !== 'change' && outcome !== 'note'
+}
+
 export class Findings {
   /** The jobs and events by how far they were checked, and the work that was not even read. */
   readonly counts = { read: 0, inPart: 0, unchecked: 0, unread: 0 }
@@ -20,6 +24,10 @@ export class Findings {
 
   constructor(options: CheckDeployOptions) {
     this.#options = options
+  }
+
+  get hasProblem(): boolean {
+    return [...this.#all.values()].some(group => [...group.values()].some(isProblem))
   }
 
   /** `subject` is one id, or a number of jobs. */

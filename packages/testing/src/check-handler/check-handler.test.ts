@@ -30,6 +30,15 @@ test('a handler that keeps all chance inside its steps passes, without waiting',
   expect(globalThis.Date).toBe(before)
 })
 
+test('a check that has tested nothing, or the wrong signal, has no conclusion', async () => {
+  await expect(checkHandler(() => {})).rejects.toThrow(/^inconclusive: .*nothing to compare/)
+  const waiting: JobHandler = (_, { step }) => step.waitForEvent('paid', { timeout: day })
+  await expect(checkHandler(waiting, { signals: { payed: 1 } })).rejects.toThrow(
+    /^inconclusive: .*never waited for the signal 'payed'/,
+  )
+  expect(await checkHandler(waiting)).toMatchObject({ steps: ['paid'] })
+})
+
 class Declined extends Error {
   explain(): void {}
 }

@@ -84,7 +84,8 @@ export function checkHandler<
 /**
  * Checks that a handler takes the same steps and has the same result wherever it is interrupted. It
  * needs no cluster, and sleeps take no time. Rejects with an error that names the first point at
- * which the handler differs, or else with the handler's own error, if it throws one.
+ * which the handler differs, or else with the handler's own error, if it throws one. Rejects with
+ * InconclusiveError if there was nothing to compare, or if a signal seems to have the wrong name.
  */
 export function checkHandler<Data, Result, State = unknown>(
   handler: JobHandler<Data, Result, unknown, State>,

@@ -2,6 +2,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import type { JobHandler } from '@klamm/client'
+import { InconclusiveError } from '../inconclusive-error.ts'
 import { variableFinder } from './captured-variables.ts'
 import type { CheckedHandler, CheckHandlerOptions } from './check-handler.ts'
 import { openQueues } from './check-queues.ts'
@@ -27,7 +28,24 @@ export async function compareTrials(
   await requireSame(check, first, textOf(end))
   if (end.is === 'threw') throw end.error
   if (end.is === 'cancelled') return { result: undefined, steps, undone: end.undone }
+  checkTested(first, end)
   return { result: end.result, steps, ...end.effects }
+}
+
+function checkTested(first: FirstTrial, end: Extract<TrialEnd, { is: 'returned' }>): void {
+  const [signal] = first.misnamedSignals
+  if (signal !== undefined) {
+    const why = `the handler never waited for the signal '${signal}', and another wait got no value`
+    throw new InconclusiveError(`${why}. Correct that name, or remove it to test the timeout`)
+  }
+  if (
+    first.names.length === 0 &&
+    end.result === undefined &&
+    Object.keys(end.effects).length === 0
+  ) {
+    const why = 'the handler took no step and returned nothing, so there was nothing to compare'
+    throw new InconclusiveError(`${why}. Give it data with which it reaches its steps`)
+  }
 }
 
 async function requireSame(check: Check, first: FirstTrial, before: string): Promise<void> {

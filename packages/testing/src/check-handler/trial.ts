@@ -78,6 +78,14 @@ export abstract class Trial implements Pace {
     return this.#running.size > 0
   }
 
+  /** The names in `signals` and `events` that no wait has asked for, if another got no value. */
+  get misnamedSignals(): string[] {
+    const { signals, events } = this.check.options
+    const given = Object.keys({ ...signals, ...events })
+    const isUnanswered = [...this.#readers.keys()].some(name => !given.includes(name))
+    return isUnanswered ? given.filter(name => !this.#readers.has(name)) : []
+  }
+
   run(): Promise<TrialEnd> {
     this.#heard()
     return this.check.broker.settle(this.#runJob(), this)

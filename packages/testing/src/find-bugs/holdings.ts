@@ -27,8 +27,10 @@ export class Holdings {
   readonly transactionalIds = new Set<string>()
   /** The offsets of its last successful commit in each group. */
   readonly committed = new Map<string, string>()
-  /** The topics whose end it looked up between joining a group and fetching. */
+  /** The topics whose end it looked up between joining a group and fetching, and did not commit. */
   readonly startsAtEnd = new Set<string>()
+  /** The topics of which it has got records. A later commit is not that of its start. */
+  readonly readTopics = new Set<string>()
   /** By token. */
   readonly locks = new Map<string, BullmqLock>()
 

@@ -76,6 +76,7 @@ const fetch: Reader<Schemas['Fetch']> = (request, { holdings, work, onWork }) =>
         const batches = all.filter(each => !wire.isControlBatch(each))
         const [first, last] = [batches[0], batches.at(-1)]
         if (first === undefined || last === undefined) continue
+        holdings.readTopics.add(name)
         const start = asked?.find(each => each.partition === partitionIndex)?.fetchOffset ?? 0
         const [from, to] = [Math.max(start, first.baseOffset), wire.lastOffsetOf(last)]
         const offsets = from === to ? `offset ${to}` : `offsets ${from} to ${to}`
@@ -87,6 +88,8 @@ const fetch: Reader<Schemas['Fetch']> = (request, { holdings, work, onWork }) =>
 }
 
 const commit: Reader<Schemas['OffsetCommit']> = ({ topics, groupId }, { holdings, work }) => {
+  for (const name of topics.map(each => work.namesOf([each])))
+    if (!holdings.readTopics.has(name)) holdings.startsAtEnd.delete(name)
   const offsets = JSON.stringify(topics)
   // A repeat, on a timer or after a lost response, must not get the fault of a later run.
   if (holdings.committed.get(groupId) === offsets) return {}

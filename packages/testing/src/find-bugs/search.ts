@@ -163,11 +163,6 @@ class Search {
     const service = this.#service
     service.settings.log('running without faults')
     this.#withoutWork = await service.checkWithoutWork()
-    // No fault can show this, because the runs without faults commit offsets.
-    const uncommitted = service.instances.flatMap(({ holdings }) =>
-      holdings.committed.size === 0 ? [...holdings.startsAtEnd] : [],
-    )
-    this.#startsAtEnd = [...new Set(uncommitted)]
     const { timeoutMs, lateResultMs } = service.settings
     const watched = new Set<string>()
     for (let round = 1; ; round++) {
@@ -191,6 +186,9 @@ class Search {
       if (suspects.length > 0) await service.confirmPolls(suspects)
     }
     service.endLearning()
+    // No fault can show this, because the runs without faults have committed offsets.
+    const atEnd = service.instances.flatMap(({ holdings }) => [...holdings.startsAtEnd])
+    this.#startsAtEnd = [...new Set(atEnd)]
     const { pauses, points, sent } = service.run
     // The search goes on, because it may still find a bug.
     const known = [...connectionGaps(this.#sightings()), ...this.#setUpGaps(points)]

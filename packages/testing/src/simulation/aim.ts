@@ -7,7 +7,14 @@ export type AimedKind = 'kill' | 'pause' | 'delay' | 'fail'
 /** The faults that fit a point. One with a higher rank waits until others have had more tries. */
 export type Ranks = Readonly<Partial<Record<AimedKind, number>>>
 
+export interface Place {
+  /** Outside handlers, the name of the program. */
+  readonly handler: string
+  readonly name: string
+}
+
 interface Point {
+  readonly handler: string
   /** A score is the rank plus the tries so far. A chosen fault is due from the pass `dueAt` on. */
   readonly targets: { readonly kind: AimedKind; score: number; dueAt?: number | undefined }[]
   /** How often this run has passed it while faults were injected. */
@@ -51,10 +58,15 @@ export class Aim {
   }
 
   /** Notes that a program passes a point. `possible` is undefined once the faults have ended. */
-  choose(name: string, ranks: Ranks, isRepeat: boolean, possible?: readonly AimedKind[]) {
+  choose(
+    { handler, name }: Place,
+    ranks: Ranks,
+    isRepeat: boolean,
+    possible?: readonly AimedKind[],
+  ) {
     if (!this.points.has(name) && this.points.size < maxPoints) {
       const targets = Object.entries(ranks).map(([kind, score]) => ({ kind, score }))
-      this.points.set(name, { targets, passes: 0, fewest: 0, isHit: false } as Point)
+      this.points.set(name, { handler, targets, passes: 0, fewest: 0, isHit: false } as Point)
     }
     const point = this.points.get(name)
     if (point === undefined || possible === undefined) return undefined

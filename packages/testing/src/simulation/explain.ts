@@ -62,12 +62,12 @@ export function storyOf({ injected, story, plan }: RunFaults, seed: number): str
   return [head, ...lines, replay].join('\n')
 }
 
-export function coverageOf({ points, counts }: Aim, failsReal: boolean): string {
+export function coverageOf({ points, counts }: Aim): string {
   const never = [...points].flatMap(([name, { isHit }]) => (isHit ? [] : [name]))
   const summary =
-    `simulate passed. Faults: ${counts.faults}, kills inside handlers: ${counts.kills}, pauses ` +
+    `Faults: ${counts.faults}, kills inside handlers: ${counts.kills}, pauses ` +
     `inside handlers: ${counts.pauses}, redeliveries: ${counts.redeliveries}, failed real() calls: ` +
-    `${counts.failures}${failsReal ? '' : ' (failReal is off)'}, points hit: ` +
+    `${counts.failures}, points hit: ` +
     `${points.size - never.length} of ${points.size}`
   if (never.length > max.points)
     never.splice(max.points, Infinity, `${never.length - max.points} more`)

@@ -97,12 +97,15 @@ test('random numbers depend on the seed and on nothing else', async () => {
 
 test('the timers of a killed program die with it', async () => {
   const ticks: number[] = []
-  await simulate({ seed: 1, brokers: 1, faults: ['killProcess'] }, async world => {
-    world.program('ticker', async ({ incarnation }) => {
-      setInterval(() => ticks.push(incarnation), 100)
-    })
-    await world.until(() => ticks.filter(each => each > 2).length > 5, '5m')
-  })
+  await simulate(
+    { seed: 1, brokers: 1, faults: ['killProcess'], acceptGaps: ['untouched'] },
+    async world => {
+      world.program('ticker', async ({ incarnation }) => {
+        setInterval(() => ticks.push(incarnation), 100)
+      })
+      await world.until(() => ticks.filter(each => each > 2).length > 5, '5m')
+    },
+  )
   expect(ticks[0]).toBe(1)
   expect(ticks).toEqual(ticks.toSorted((a, b) => a - b))
 })

@@ -70,7 +70,8 @@ export class ProcessFaults {
     const { run, name } = this
     const { stalls, isEdge, place } = passing
     const { locks } = run.plan
-    const point = `${work?.handler ?? name}: ${where}`
+    const handler = work?.handler ?? name
+    const point = { handler, name: `${handler}: ${where}` }
     const isWorn = this.#running.some(
       ({ job }) => job && (job.isLastChance || job.attemptsMade >= maxAttemptsMade),
     )

@@ -6,7 +6,7 @@ import { inspect } from 'node:util'
 import { murmur2 } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import type { Scheduler } from '@klamm/sim'
-import type { Aim, AimedKind, Ranks } from './aim.ts'
+import type { Aim, AimedKind, Place, Ranks } from './aim.ts'
 import type { RealLocks } from './real-locks.ts'
 
 /** One call of a handler. */
@@ -131,15 +131,16 @@ export class RunFaults {
    * Returns the fault for a program that passes a point, and a random number for this pass. Both
    * are tied to the work's data and not to the time, so they stay when other faults are removed.
    */
-  at(point: string, work: Work | undefined, ranks: Ranks, fits: (kind: AimedKind) => boolean) {
+  at(place: Place, work: Work | undefined, ranks: Ranks, fits: (kind: AimedKind) => boolean) {
     const { seed, kinds, aim, replay } = this.plan
+    const point = place.name
     const key = `${short(point)}.${short(work?.text ?? '')}`
     const pass = `${key}.${this.#count(key)}`
     const possible = kinds.filter(each => fits(each) && (each !== 'pause' || this.programCount > 1))
     const open = this.phase === 'healed' ? undefined : possible
     const isListed = (kind: AimedKind) => replay?.includes(`${kind}.${pass}`)
     const isRepeat = work !== undefined && this.#count(`${point} ${work.ids[0]}`) > 1
-    const kind = replay ? open?.find(isListed) : aim.choose(point, ranks, isRepeat, open)
+    const kind = replay ? open?.find(isListed) : aim.choose(place, ranks, isRepeat, open)
     if (kind !== undefined) this.injected.push(`${kind}.${pass}`)
     return { kind, share: hash(`${seed} ${pass}`) / 2 ** 31 }
   }

@@ -78,7 +78,7 @@ test('a condition that is never met and a test that never finishes both time out
 test('only the requested kinds of faults are injected', async () => {
   const incarnationsWith = async (faults: readonly FaultKind[]): Promise<number> => {
     let most = 0
-    await simulate({ seeds: 1, faults }, async world => {
+    await simulate({ seeds: 1, faults, acceptGaps: ['untouched'] }, async world => {
       world.program('watch', async ({ incarnation }) => {
         most = Math.max(most, incarnation)
       })

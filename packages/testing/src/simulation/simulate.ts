@@ -3,9 +3,11 @@
 import { ConfigError, checkOptions } from '@klamm/base/env'
 import { checkedDurationMs } from '@klamm/cluster/internal/faults/movable-clock'
 import { checkedConfig, unknownName } from '@klamm/node/config/config-names'
+import { InconclusiveError } from '../inconclusive-error.ts'
 import { Aim } from './aim.ts'
 import { coverageOf, type Outcome, shrunk, storyOf } from './explain.ts'
 import { type FaultKind, faultKinds } from './faults.ts'
+import { Gaps } from './gaps.ts'
 import { RealLocks } from './real-locks.ts'
 import { Simulation } from './simulation.ts'
 
@@ -22,10 +24,13 @@ export interface SimulationOptions {
   /** With false, faults come only at random times, and `real` takes no time. Default: true. */
   readonly aim?: boolean
   /**
-   * Also makes the `real` calls of programs reject, before or after their work. The error has the
-   * code `ECONNRESET`, unless a function creates it. Default: false.
+   * Whether some `real` calls of programs reject, before or after their work. The error has the
+   * code `ECONNRESET`, unless a function creates it. Default: true, except with `faults: []` or
+   * `aim: false`.
    */
   readonly failReal?: boolean | (() => Error)
+  /** The gaps that must not prevent a pass, by the names in the message of an InconclusiveError. */
+  readonly acceptGaps?: readonly string[]
   /**
    * Declares that a transaction or lock spans several `real` calls. Faults then strike only before
    * and after a handler's calls, and a call may wait for another. Default: false.
@@ -33,7 +38,7 @@ export interface SimulationOptions {
   readonly locks?: boolean
   /**
    * Fails the run if a `real` call takes this long in real time, in ms or as a duration. Default:
-   * `1m` with `failReal` or `locks`, or once a fault may have left a lock behind; otherwise none.
+   * `1m` with `locks`, or once a fault may have left a lock behind; otherwise none.
    */
   readonly realTimeout?: number | string
   /** The number of brokers. Default: 3. */
@@ -60,7 +65,8 @@ const failures = new WeakMap<object, Record<string, readonly string[]>>()
  * Runs `body` once per seed, each in its own simulated world with virtual time. The same seed gives
  * the same run: in `body` and its programs, Node's timers, clocks and random numbers are simulated.
  * Rejects at the first failing run, with the error as the cause. The message has its seed and the
- * fewest faults that cause it, which `body` runs again to find. A pass prints what it has covered.
+ * fewest faults that cause it, which `body` runs again to find. Rejects with InconclusiveError
+ * if no fault has struck a handler, or a run ended too early. A pass prints what it has covered.
  */
 export async function simulate(
   options: SimulationOptions,
@@ -68,9 +74,10 @@ export async function simulate(
 ): Promise<void> {
   checkOptions('simulate', options)
   const { seeds = 10, seed, brokers = 3, config = {}, faults, limit = '10m' } = options
-  const { firstSeed = 1, replay, failReal } = options
-  const { realTimeout = failReal || options.locks ? '1m' : undefined } = options
-  const isAimed = options.aim !== false && (faults?.length !== 0 || Boolean(failReal))
+  const { firstSeed = 1, replay, acceptGaps = [] } = options
+  const { realTimeout = options.locks ? '1m' : undefined } = options
+  const isAimed = options.aim !== false && (faults?.length !== 0 || Boolean(options.failReal))
+  const { failReal = isAimed } = options
   checkValues(options, isAimed)
   const settings = {
     brokerCount: brokers,
@@ -82,7 +89,8 @@ export async function simulate(
   const timeoutMs = realTimeout === undefined ? undefined : checkedDurationMs(realTimeout)
   const locks = new RealLocks(options.locks, timeoutMs)
   const realError = failReal === true ? connectionReset : failReal || undefined
-  let [hasPrograms, isTouched, isCutShort, missesJob] = [false, false, false, false]
+  const gaps = new Gaps()
+  let hasPrograms = false
   for (let current = seed ?? firstSeed; current <= (seed ?? firstSeed + seeds - 1); current++) {
     const attempt = async (ids: readonly string[] | undefined): Promise<Outcome> => {
       const world = new Simulation({ ...settings, seed: current })
@@ -100,7 +108,7 @@ export async function simulate(
     const ids = replay?.split(' ') ?? (seed === undefined ? undefined : failures.get(body)?.[key])
     aim.plan(current)
     const outcome = await attempt(ids)
-    const { injected, programCount, plan, isRecovering } = outcome.run
+    const { injected, programCount } = outcome.run
     if (outcome.message !== undefined) {
       const least =
         programCount > 0 && !ids && !outcome.isStuck ? await shrunk(outcome, attempt) : outcome
@@ -111,18 +119,13 @@ export async function simulate(
     }
     aim.counts.faults += injected.length
     hasPrograms ||= programCount > 0
-    // The faults of brokers count only where none can be aimed.
-    isTouched ||= injected.some(id => !(id.startsWith('broker') && hasPrograms && plan.kinds[0]))
-    isCutShort ||= isRecovering
-    missesJob ||= outcome.run.missingJobs.size > 0
+    gaps.add(outcome.run)
   }
-  if (hasPrograms) console.log(coverageOf(aim, realError !== undefined))
-  const warn = (problem: string): void =>
-    process.emitWarning(`the simulation passed, but ${problem}`, { code: 'KLAMM_SIMULATION_WEAK' })
-  if (isAimed && !isTouched && (hasPrograms || seed === undefined))
-    warn('no fault touched the program: start it with world.program, and give it work')
-  if (isCutShort) warn('a run ended before its program had recovered: await world.heal() first')
-  else if (missesJob) warn('an interrupted job never ran again: wait for it with world.until')
+  // Without aimed faults, or with a list of them, the caller has chosen what is tested.
+  const isSearch = isAimed && replay === undefined && (hasPrograms || seed === undefined)
+  const open = isSearch ? gaps.describe(aim, acceptGaps) : []
+  if (open.length > 0) throw new InconclusiveError([...open, coverageOf(aim)].join('\n'))
+  if (hasPrograms) console.log(`simulate passed. ${coverageOf(aim)}`)
 }
 
 function checkValues(options: SimulationOptions, isAimed: boolean): void {
@@ -144,6 +147,9 @@ function checkValues(options: SimulationOptions, isAimed: boolean): void {
   if (typeof failReal !== 'boolean' && typeof failReal !== 'function')
     throw new ConfigError(`failReal must be a boolean or a function, got ${failReal}`)
   if (failReal && !isAimed) throw new ConfigError('failReal cannot be combined with aim: false')
+  const { acceptGaps = [] } = options
+  if (!Array.isArray(acceptGaps) || acceptGaps.some(name => typeof name !== 'string'))
+    throw new ConfigError(`acceptGaps must be an array of strings, got ${acceptGaps}`)
   if (typeof locks !== 'boolean') throw new ConfigError(`locks must be a boolean, got ${locks}`)
 }
 
