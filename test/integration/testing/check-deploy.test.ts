@@ -275,7 +275,7 @@ test('rights to read are enough, and what a user may not read fails the check', 
     ['read', 'may not read'],
     ['describeConfigs', 'needs DescribeConfigs'],
   ] as const) {
-    await expect.poll(check).toMatch(new RegExp(`^Error.*unchecked.*${problem}`, 's'))
+    await expect.poll(check).toMatch(new RegExp(`inconclusive: .*unchecked.*${problem}`, 's'))
     for (const resourceType of ['topic', 'group'] as const)
       await client
         .admin()
