@@ -94,7 +94,7 @@ export interface Observations {
   readonly watchedOnly: number | undefined
 }
 
-/** `skip` also omits the faults that contain a subject, so these are no likely part of a request. */
+/** `skip` also omits the faults whose names contain a subject, so each is an unusual text. */
 export function setUpGaps(seen: Sightings, observed: Observations): Gap[] {
   const gaps: Gap[] = observed.startsAtEnd.map(topic => ({
     subject: 'starts-at-end',
