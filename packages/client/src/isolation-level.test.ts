@@ -7,7 +7,7 @@ import { Kafka } from './kafka.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
 
 test.for([
-  [undefined, 0],
+  [0, 0],
   ['read_uncommitted', 0],
   ['readUncommitted', 0],
   ['read_committed', 1],
@@ -28,3 +28,14 @@ test.for([
   expect(fake.requests(ListOffsets).at(-1)?.request.isolationLevel).toBe(level)
   expect(resolve().isReadCommitted).toBe(level === 1)
 })
+
+test.for([undefined, ''])(
+  'with %j, a consumer reads committed records, and a lookup all',
+  async given => {
+    const isolationLevel = given as never
+    expect(resolveConsumerOptions({ groupId: 'g', isolationLevel }).isReadCommitted).toBe(true)
+    await using fake = new FakeCluster({ topics: { t: 1 } })
+    await fake.settle(new Kafka(fake.options()).admin().fetchTopicOffsets('t', { isolationLevel }))
+    expect(fake.requests(ListOffsets).at(-1)?.request.isolationLevel).toBe(0)
+  },
+)

@@ -6,8 +6,8 @@ import { KafkaError } from './errors.ts'
  * Accepts both levels in any spelling (`read_committed`, `readCommitted`, `READ_COMMITTED`) and as
  * Kafka's numbers. Throws ERR_INVALID_ARGUMENT otherwise: a typo must not expose aborted records.
  */
-export function isReadCommitted(level: unknown): boolean {
-  if (!level) return false
+export function isReadCommitted(level: unknown, byDefault: boolean): boolean {
+  if (level === undefined || level === null || level === '') return byDefault
   const name = String(level).toLowerCase().replace(/[_-]/g, '')
   if (name === 'readcommitted' || name === '1') return true
   if (name === 'readuncommitted' || name === '0') return false

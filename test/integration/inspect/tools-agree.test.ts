@@ -236,10 +236,11 @@ test('records in and behind transactions are counted and marked, and markers are
     await kafka.producer().send({ topic, messages: values(20) })
     const heldBack = '21 records are in or behind an open transaction in partition 0'
     expect((await web.get(`/topics/${topic}/messages`)).heldBack).toMatch(heldBack)
-    expect((await cli(`consume ${topic} --exit --isolation-level read_committed`)).err).toMatch(
-      heldBack,
-    )
-    expect((await cli(`consume ${topic} --exit`)).err).toMatch('open and aborted ones are included')
+    const committed = await cli(`consume ${topic} --exit --from start`)
+    expect(committed.err).toMatch(heldBack)
+    expect(committed.out).not.toMatch(/aborted|open/)
+    const all = await cli(`consume ${topic} --exit --from start --isolation-level read_uncommitted`)
+    expect(all.out).toMatch(/^aborted$[^]*^open$/m)
     for (const from of ['oldest', 'newest']) {
       const { items } = await web.get(`/topics/${topic}/messages`, { from, uncommitted: true })
       const marked = items.flatMap((each: { transaction?: string; value: { text: string } }) =>

@@ -26,7 +26,7 @@ interface ConsumeOptions extends RegistryOption {
   readonly print?: FormatOptions['print']
   readonly separator?: string
   readonly property?: Readonly<Record<string, string>>
-  readonly isolationLevel?: Source['isolationLevel']
+  readonly isolationLevel: Source['isolationLevel']
   readonly logicalTypes?: true
   readonly countMapEntries?: 'true' | 'false'
 }
@@ -103,7 +103,12 @@ function withOptions(command: Command): Command {
       properties(['print.key'], ['key.separator']),
     )
     .addOption(
-      new Option('--isolation-level <level>').choices(['read_uncommitted', 'read_committed']),
+      new Option(
+        '--isolation-level <level>',
+        'read_uncommitted also prints the records of open and aborted transactions',
+      )
+        .choices(['read_uncommitted', 'read_committed'])
+        .default('read_committed'),
     )
     .addOption(registryOption('print Avro, Protobuf and JSON Schema records as JSON'))
     .option(

@@ -21,7 +21,7 @@ export interface Source {
   /** Undefined if the user gave no start position; the default is the end of the log. */
   readonly start: Start | undefined
   readonly stopsAtEnd: boolean
-  readonly isolationLevel: 'read_uncommitted' | 'read_committed' | undefined
+  readonly isolationLevel: 'read_uncommitted' | 'read_committed'
 }
 
 export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): Promise<Consumer> {
@@ -37,8 +37,9 @@ export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): 
   }
   const numbers = partition === undefined ? [...Array(count ?? 0).keys()] : [partition]
   const partitions = numbers.map(each => ({ topic, partition: each }))
-  if (count !== undefined) await noticeTransactions(kafka, admin, partitions, isolationLevel)
-  const seeks = await seeksOf(admin, start, partitions)
+  if (count !== undefined && isolationLevel === 'read_committed')
+    await noticeHeldBack(kafka, partitions)
+  const seeks = await seeksOf(admin, start, partitions, isolationLevel)
   const consumer = kafka.consumer({
     ...(partition === undefined ? { topics: [topic] } : { partitions }),
     ...(groupId === undefined && partition === undefined ? { partitions: 'all' } : { groupId }),
@@ -59,33 +60,15 @@ export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): 
   return consumer
 }
 
-/** A leader that takes longer than this to list its producers is left out of the notice, in ms. */
-const producersTimeoutMs = 2_000
-
-/** Says which records the output omits or includes because of transactions. */
-async function noticeTransactions(
-  kafka: Kafka,
-  admin: Admin,
-  partitions: readonly TopicPartition[],
-  isolationLevel: Source['isolationLevel'],
-): Promise<void> {
-  if (isolationLevel === 'read_committed') {
-    await inspecting(kafka, async ({ countHeldBack, heldBackText }, core) => {
-      const heldBack = await countHeldBack({ core, call: {} }, partitions)
-      if (heldBack !== undefined) printStatus(heldBackText(heldBack))
+/** Says how many records the output omits for now, because of open transactions. */
+function noticeHeldBack(kafka: Kafka, partitions: readonly TopicPartition[]): Promise<void> {
+  return inspecting(kafka, async ({ countHeldBack, heldBackText }, core) => {
+    const heldBack = await countHeldBack({ core, call: {} }, partitions).catch(error => {
+      // The consumer meets the same failure, and retries or reports it.
+      if (!KafkaError.is(error)) throw error
     })
-  } else if (isolationLevel === undefined) {
-    const options = { timeoutMs: producersTimeoutMs, failures: 'return' } as const
-    const producers = (await admin.describeProducers(partitions, options)).flatMap(
-      ({ value }) => value?.producers ?? [],
-    )
-    if (!producers.some(each => each.currentTxnStartOffset >= 0 || each.coordinatorEpoch >= 0))
-      return
-    printStatus(
-      'the topic is written in transactions, and records of open and aborted ones are included; ' +
-        '--isolation-level read_committed omits them',
-    )
-  }
+    if (heldBack !== undefined) printStatus(heldBackText(heldBack))
+  })
 }
 
 /** Returns the topic's number of partitions, or undefined if the topic does not exist. */

@@ -32,11 +32,17 @@ export async function seeksOf(
   admin: Admin,
   start: Start,
   partitions: readonly TopicPartition[],
+  isolationLevel: 'read_committed' | 'read_uncommitted',
 ): Promise<(TopicPartition & SeekTarget)[]> {
   if (typeof start === 'string') return []
   if (typeof start === 'number') return partitions.map(each => ({ ...each, timestamp: start }))
+  // The last N records are those that can be read now.
+  const options = start.offset < 0 ? { isolationLevel } : {}
   const offsetsAt = (at: 'earliest' | 'latest') =>
-    admin.listOffsets(partitions.map(each => ({ ...each, at })))
+    admin.listOffsets(
+      partitions.map(each => ({ ...each, at })),
+      options,
+    )
   const [lows, highs] = await Promise.all([offsetsAt('earliest'), offsetsAt('latest')])
   return partitions.map(({ topic, partition }, i) => {
     const [low, high] = [lows[i]?.offset ?? 0, highs[i]?.offset ?? 0]

@@ -39,7 +39,7 @@ export interface FoundOffset extends TopicPartition {
   readonly leaderEpoch: number
 }
 
-/** Whether an offset lookup sees records beyond the last stable offset. */
+/** Whether an offset lookup sees records beyond the last stable offset, as it does by default. */
 export interface OffsetOptions {
   readonly isolationLevel?:
     | 'read_uncommitted'
@@ -67,7 +67,7 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
     const message = `offsets of ${topic}-${partition}: ${expected}, got ${at}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
-  const isolationLevel = isReadCommitted(options?.isolationLevel) ? 1 : 0
+  const isolationLevel = isReadCommitted(options?.isolationLevel, false) ? 1 : 0
   const nameOf = ({ topic, partition }: OffsetQuery): string => `offset of ${topic}-${partition}`
   return settleMany(core, queries, options, { name: nameOf }, (pending, deadline) =>
     requestLeaders(core, pending, deadline, async (brokerId, share) => {

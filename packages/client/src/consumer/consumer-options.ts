@@ -107,7 +107,8 @@ export interface ConsumerOptions<K = Buffer, V = Buffer>
   /** How long the broker may wait for `minBytes` before it responds to a fetch. Default: 500 ms. */
   readonly maxWaitMs?: number | undefined
   /**
-   * `read_committed` hides records of open and aborted transactions. Default: `read_uncommitted`.
+   * `read_uncommitted` also delivers the records of open and aborted transactions. Default:
+   * `read_committed`.
    */
   readonly isolationLevel?: 'read_uncommitted' | 'read_committed' | undefined
   /** The consumer's rack. Enables follower fetching from a replica in the same rack (KIP-392). */
@@ -221,7 +222,7 @@ export function resolveConsumerOptions<K, V>(
     maxFetchGrowth: options.maxBytesPerPartition === undefined ? 8 : 1,
     minBytes: positive(options, 'minBytes', 1),
     maxWaitMs: positive(options, 'maxWaitMs', 500),
-    isReadCommitted: isReadCommitted(options.isolationLevel),
+    isReadCommitted: isReadCommitted(options.isolationLevel, true),
     rackId: options.rackId,
     key: options.key,
     value: options.value,

@@ -27,7 +27,7 @@ function watch(bench: ConsumerBench, ...options: Parameters<ConsumerBench['consu
   return { consumer, seen }
 }
 
-test('a read_committed consumer sees no records of open or aborted transactions', async () => {
+test('by default, a consumer sees no records of open or aborted transactions', async () => {
   await using bench = new ConsumerBench({ topics: { t: 1 } })
   const { cluster } = bench
   const append = (batch: Uint8Array): number => cluster.append('t', 0, batch)
@@ -38,9 +38,9 @@ test('a read_committed consumer sees no records of open or aborted transactions'
   append(marker(2, false))
   append(transactional('open', 1, 1))
   bench.produce(0, ['behind'])
-  const committed = watch(bench, { groupId: 'a', isolationLevel: 'read_committed' })
+  const committed = watch(bench, { groupId: 'a' })
   const partitions = [{ topic: 't', partition: 0 }]
-  const all = watch(bench, { groupId: undefined, partitions })
+  const all = watch(bench, { groupId: undefined, partitions, isolationLevel: 'read_uncommitted' })
   await cluster.until(() => all.seen.length === 5)
   await cluster.run(2_000)
   expect(all.seen).toEqual(['committed', 'aborted', 'plain', 'open', 'behind'])

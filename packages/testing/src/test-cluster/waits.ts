@@ -55,7 +55,7 @@ export async function waitForRecords<K = string, V = string>(
     await waitForTopic(kafka, clock, topic, signal)
     const topics = [topic]
     await using consumer = kafka.consumer({
-      ...committedRecords,
+      fromBeginning: true,
       topics,
       partitions: 'all',
       key,
@@ -79,8 +79,6 @@ async function waitForTopic(kafka: Kafka, clock: Clock, topic: string, signal: A
     await clock.sleep(pollMs, signal)
   }
 }
-
-const committedRecords = { fromBeginning: true, isolationLevel: 'read_committed' } as const
 
 /** A partition whose end offset is beyond the group's committed offset. */
 interface Lag extends TopicPartition {
@@ -144,7 +142,7 @@ async function lagsOf(
  */
 async function areOnlyMarkers(kafka: Kafka, lags: readonly Lag[], signal: AbortSignal) {
   const partitions = lags.map(({ topic, partition }) => ({ topic, partition }))
-  await using consumer = kafka.consumer({ ...committedRecords, partitions })
+  await using consumer = kafka.consumer({ fromBeginning: true, partitions })
   for (const { topic, partition, committed } of lags) {
     if (committed >= 0) consumer.seek({ topic, partition, offset: committed })
   }
