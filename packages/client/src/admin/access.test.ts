@@ -234,3 +234,10 @@ test('removes static members through the group coordinator', async () => {
   expect(outcomes.map(({ error }) => error?.code)).toEqual([undefined, 'UNKNOWN_MEMBER_ID'])
   expect(fake.requests(LeaveGroup).map(({ brokerId }) => brokerId)).toEqual([2])
 })
+
+test('a quota for a name with a stray space is refused', async () => {
+  await using fake = new FakeCluster()
+  const quotas = [{ entity: { user: 'al ' }, limits: { producer_byte_rate: 1 } }]
+  const error = await fake.rejection(new Admin(openCore(fake.options())).alterQuotas({ quotas }))
+  expect(error.message).toBe('user must have no stray spaces or invisible characters, got "al "')
+})

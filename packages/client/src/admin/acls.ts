@@ -3,6 +3,7 @@
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { mustBe } from '../option-checks.ts'
 import { errorOf } from './results.ts'
 import {
   type AdminCallOptions,
@@ -11,6 +12,7 @@ import {
   settleMany,
   settleOne,
 } from './retry-loop.ts'
+import { strayIn } from './stray-characters.ts'
 
 const resourceTypes = {
   topic: 2,
@@ -100,11 +102,27 @@ export function describeAcls(
   })
 }
 
+/** Kafka stores these ACLs, although they apply to nobody. They can still be deleted. */
+function mistakeIn({ principal, resourceName, host }: Acl): KafkaError | undefined {
+  const parts = /^([^:]*):(.*)$/s.exec(principal)?.slice(1)
+  const [type, name] = parts ?? []
+  const stray =
+    strayIn('principal', principal, parts) ??
+    strayIn('resourceName', resourceName) ??
+    strayIn('host', host)
+  const isMisspelled = name === '' || (type !== 'User' && type?.toLowerCase() === 'user')
+  return (
+    stray ?? (isMisspelled ? mustBe('principal', 'written as User:name', principal) : undefined)
+  )
+}
+
 export function createAcls<O extends ManyOptions>(
   core: ClientCore,
   acls: readonly Acl[],
   options?: O,
 ): Promise<Results<O, Acl, Acl>> {
+  const mistake = acls.map(mistakeIn).find(Boolean)
+  if (mistake !== undefined) return Promise.reject(mistake)
   const nameOf = ({ principal, operation, resourceType, resourceName }: Acl): string =>
     `creating the ACL of ${principal} for ${operation} on ${resourceType} ${resourceName}`
   return settleMany(core, acls, options, { name: nameOf }, async (pending, deadline) => {

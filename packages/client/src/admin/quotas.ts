@@ -11,6 +11,7 @@ import {
   settleMany,
   settleOne,
 } from './retry-loop.ts'
+import { strayIn } from './stray-characters.ts'
 
 const entityTypes = { user: 'user', clientId: 'client-id', ip: 'ip' } as const
 
@@ -88,6 +89,11 @@ export function alterQuotas<O extends ManyOptions>(
   { quotas, validateOnly = false }: AlterQuotasRequest,
   options?: O,
 ): Promise<Results<O, QuotaToAlter, QuotaToAlter>> {
+  const mistake = quotas
+    .filter(({ limits }) => Object.values(limits).some(limit => limit !== undefined))
+    .flatMap(({ entity }) => allTypes.map(type => strayIn(type, entity[type])))
+    .find(Boolean)
+  if (mistake !== undefined) return Promise.reject(mistake)
   const nameOf = ({ entity }: QuotaToAlter): string => `quotas of ${JSON.stringify(entity)}`
   return settleMany(core, quotas, options, { name: nameOf }, async (pending, deadline) => {
     const entries = pending.map(({ entity, limits }) => ({

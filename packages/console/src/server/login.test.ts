@@ -110,6 +110,10 @@ test("a user's ACLs apply to lists, records, metrics and faults, and changes are
     (await root.get('/topics/__audit_log/messages', { search: 'of-bob' })).items[0]?.value.text
   await expect.poll(audited).toMatch(/"user":"User:bob".*"client":"klamm-console"/)
 
+  for (const pasted of [{ principal: 'User:al ' }, { resourceName: ' open' }]) {
+    const { status, body } = await root.post('/acls', { ...acl, ...pasted, permission: 'deny' })
+    expect([status, JSON.stringify(body)]).toEqual([400, expect.stringContaining('stray spaces')])
+  }
   const { host: _host, ...partial } = acl
   expect((await root.request('DELETE', '/acls', partial)).status).toBe(400)
   expect((await root.request('DELETE', '/acls', acl)).status).toBe(200)
