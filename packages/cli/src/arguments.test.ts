@@ -1,6 +1,6 @@
 // Tests the parsing of command-line arguments, and the errors for invalid ones.
 
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import {
   integerList,
   nonNegativeInteger,
@@ -18,6 +18,8 @@ test.each([
   ['7d', nowMs - 604_800_000],
   ['1769860800000', 1_769_860_800_000],
   ['2026-01-31T12:00Z', nowMs],
+  ['Sat, 31 Jan 2026 12:00:00 GMT', nowMs],
+  ['0', 0],
 ])('parses %s as a time', (text, expected) => {
   expect(time(text, nowMs)).toBe(expected)
 })
@@ -42,13 +44,14 @@ test('collects name=value pairs; a value may contain an equals sign or be empty'
 test.each([
   ['1769860800', 'if you meant seconds, write 1769860800000'],
   ['1769860800000000', 'if it is in microseconds'],
-  ['42', 'not as an offset'],
-  ['1769860800000', undefined],
-  ['0', undefined],
-])('%s is read as milliseconds, with the notice %j', (text, notice) => {
-  using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
-  expect(time(text, nowMs)).toBe(Number(text))
-  expect(write.mock.calls).toEqual(notice === undefined ? [] : [[expect.stringContaining(notice)]])
+  ['7', 'it cannot be an offset'],
+  ['20260131', 'must be a time'],
+  ['0226-01-31', 'before 1970'],
+  ['2062-01-31T12:00', 'far in the future'],
+  ['2026-02-30', 'must be a time'],
+  ['build 2026', 'must be a time'],
+])('the time %s is refused', (text, message) => {
+  expect(() => time(text, nowMs)).toThrow(message)
 })
 
 test.each(['-5', 'offset 5', 'constructor'])('rejects %s as an offset specification', text => {

@@ -3,7 +3,6 @@
 
 import { durationMs } from '@klamm/base'
 import { InvalidArgumentError } from 'commander'
-import { printStatus } from './output.ts'
 
 export function nonNegativeInteger(text: string): number {
   const value = Number(text)
@@ -79,31 +78,44 @@ export function namedOffsetSpec(text: string): 'earliest' | 'latest' | undefined
   return /^(?:end|latest)$/i.test(text) ? 'latest' : undefined
 }
 
-/** Parses a date, ms since 1970, or a relative time in the past: `90s`, `15m`, `2h`, `7d`. */
+const dayMs = 86_400_000
+/** Leaves room for a cluster whose clock a test has advanced. */
+const maxFutureMs = 10 * 365 * dayMs
+/** In 1973. A smaller number is an offset, a date without dashes, or seconds. */
+const minEpochMs = 1e11
+
+/**
+ * Parses a date, ms since 1970, or a relative time in the past: `90s`, `15m`, `2h`, `7d`. Refuses
+ * an implausible time, which would select all records or none.
+ */
 export function time(text: string, nowMs: number): number {
   const agoMs = durationMs(text)
   if (agoMs !== undefined) return Math.max(0, nowMs - agoMs)
-  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return epochMs(Number(text))
-  // Require a year, because Date.parse otherwise assumes 2001 and accepts even text like `-5`.
-  const value = /\d{4}|\d+\/\d+\/\d+/.test(text) ? Date.parse(text) : Number.NaN
+  const isNumber = /^\d+$/.test(text)
+  const value = isNumber ? Number(text) : dateMs(text)
+  // A day before 1970 is its start in some time zone.
+  const isTooEarly = isNumber ? value > 0 && value < minEpochMs : value < -dayMs
   // Clamp to 0, because negative timestamps have special meanings in ListOffsets.
-  if (Number.isFinite(value)) return Math.max(0, value)
+  if (!isTooEarly && value <= nowMs + maxFutureMs) return Math.max(0, value)
   throw new InvalidArgumentError(
     'the value must be a time such as 2026-01-31T12:00, an age such as 15m, ' +
-      `or milliseconds since 1970, got '${text}'`,
+      `or milliseconds since 1970, got '${text}'${hintFor(value, isNumber)}`,
   )
 }
 
-/**
- * Returns the timestamp unchanged, and prints a warning if it is probably not in ms: that is, if it
- * would lie before 1973 or after the year 5000.
- */
-function epochMs(value: number): number {
-  const read = `${value} is interpreted as milliseconds since 1970`
-  if (value >= 1e14)
-    printStatus(`${read}, which is far in the future; if it is in microseconds, divide it by 1000`)
-  else if (value >= 1e8 && value < 1e11)
-    printStatus(`${read}; if you meant seconds, write ${value}000`)
-  else if (value > 0 && value < 1e8) printStatus(`${read}, not as an offset or a date`)
-  return value
+/** NaN unless the text is a date with a year. Date.parse also accepts `-5` and `build 2026`. */
+function dateMs(text: string): number {
+  const start = /^(?:\d|mon|tue|wed|thu|fri|sat|sun|jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec)/i
+  if (!start.test(text) || !/\d{4}|\d+\/\d+\/\d+/.test(text)) return Number.NaN
+  // It also reads February 30 as a day in March.
+  const [date, day] = /^\d{4}-\d\d-(\d\d)/.exec(text) ?? []
+  const exists = date === undefined || new Date(date).getUTCDate() === Number(day)
+  return exists ? Date.parse(text) : Number.NaN
+}
+
+function hintFor(value: number, isNumber: boolean): string {
+  if (Number.isNaN(value)) return ''
+  if (!isNumber) return value < 0 ? ', which is before 1970' : ', which is far in the future'
+  if (value >= minEpochMs) return '; if it is in microseconds, divide it by 1000'
+  return value >= 1e8 ? `; if you meant seconds, write ${value}000` : '; it cannot be an offset'
 }

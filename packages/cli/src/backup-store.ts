@@ -51,13 +51,11 @@ export async function noticeDefects(point: RestorePoint): Promise<string[]> {
   const { completeTimeText: earlier } = point
   const more = texts.length - maxNamedDefects
   printStatus(
-    [
-      `The point of ${point.timeText} is incomplete:`,
-      ...texts.slice(0, maxNamedDefects).map(text => `  ${text}`),
-      ...(more > 0 ? [`  and ${more} more`] : []),
-      'Transactions that wrote to these partitions may be kept only in part, and their jobs may be lost or run again.',
-      ...(earlier === undefined ? [] : [`The last point without this mark is --at ${earlier}`]),
-    ].join('\n'),
+    `The point of ${point.timeText} is incomplete:`,
+    ...texts.slice(0, maxNamedDefects).map(text => `  ${text}`),
+    ...(more > 0 ? [`  and ${more} more`] : []),
+    'Transactions that wrote to these partitions may be kept only in part, and their jobs may be lost or run again.',
+    ...(earlier === undefined ? [] : [`The last point without this mark is --at ${earlier}`]),
   )
   return texts
 }

@@ -1,7 +1,7 @@
 // Tests how the CLI prints names that were crafted to manipulate the terminal.
 
 import { expect, test, vi } from 'vitest'
-import { printJson, printRows, printStatus } from './output.ts'
+import { printFields, printJson, printRows, printStatus, reportLines, write } from './output.ts'
 
 function printed(print: () => void): string {
   const chunks: string[] = []
@@ -25,7 +25,12 @@ test('escapes names so that they cannot control the terminal or forge a table ro
   const columns = [{ title: 'GROUP', cell: (row: string) => row }]
   const table = printed(() => printRows({ format: 'table' }, [name], columns))
   expect(table).toContain(`${shown}\\u000ab`)
-  expect(printed(() => printStatus(name))).toBe(`${shown}\nb\n`)
+  for (const print of [printStatus, write]) {
+    expect(printed(() => print(name, 'c\u2028\u202e'))).toBe(`${shown}\\nb\nc\\u2028\\u202e\n`)
+  }
+  const fields = printed(() => printFields({ format: 'table' }, { [name]: name }))
+  expect(fields.split(`${shown}\\u000ab`)).toHaveLength(3)
+  expect(reportLines('a\nb\n  c')).toEqual(['a', '  b', '  c'])
   const json = printed(() => printJson({ name }))
   expect(json).not.toMatch(/(?!\n)\p{Cc}/u)
   expect(JSON.parse(json)).toEqual({ name })

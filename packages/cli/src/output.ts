@@ -43,7 +43,7 @@ export function printRows<Row>(
     style: { head: [], border: [], 'padding-left': 0, 'padding-right': 2 },
   })
   for (const row of rows) table.push(columns.map(({ cell }) => textOf(cell(row))))
-  write(table.toString())
+  writeFormatted(table.toString())
 }
 
 /** Prints a single object, one field per line. */
@@ -58,28 +58,40 @@ export function printFields(
   const width = Math.max(...Object.keys(facts).map(name => name.length))
   for (const [name, value] of Object.entries(facts)) {
     const text = Array.isArray(value) ? value.map(textOf).join(', ') : textOf(value as Cell)
-    write(`${styleText('bold', name.padEnd(width))}  ${text}`)
+    writeFormatted(`${styleText('bold', textOf(name).padEnd(width))}  ${text}`)
   }
 }
 
 export function printJson(value: unknown): void {
-  write(jsonText(value))
+  writeFormatted(jsonText(value))
 }
 
 export function jsonText(value: unknown): string {
   const text = JSON.stringify(value, jsonValue, process.stdout.isTTY ? 2 : undefined)
-  // Escape only U+007F to U+009F. JSON.stringify has already escaped the control characters below
-  // U+0020, and any remaining newlines belong to the JSON formatting.
-  return text.replace(/[\u007f-\u009f]/g, escaped)
+  // The newlines that JSON.stringify leaves belong to its formatting.
+  return printable(text)
 }
 
-export function write(line: string): void {
-  process.stdout.write(`${line}\n`)
+/** Writes each argument as one line, whatever the names in it contain. */
+export function write(...lines: readonly string[]): void {
+  writeFormatted(lines.map(oneLine).join('\n'))
 }
 
-/** Writes to standard error: progress, hints and confirmations. */
-export function printStatus(line: string): void {
-  process.stderr.write(`${printable(line)}\n`)
+/** Writes text with styles or several lines, in which the caller has escaped all untrusted parts. */
+export function writeFormatted(text: string): void {
+  process.stdout.write(`${text}\n`)
+}
+
+/** Like `write`, to standard error: progress, hints and confirmations. */
+export function printStatus(...lines: readonly string[]): void {
+  process.stderr.write(`${lines.map(oneLine).join('\n')}\n`)
+}
+
+/** The lines of a report. All but the first are indented, so that none can pass for a message. */
+export function reportLines(text: string): string[] {
+  return text
+    .split('\n')
+    .map((line, at) => (at === 0 || /^(?: |$)/.test(line) ? line : `  ${line}`))
 }
 
 /**
@@ -105,12 +117,20 @@ function jsonValue(_key: string, value: unknown): unknown {
 }
 
 function textOf(value: Cell): string {
-  return value === undefined ? '-' : `${value}`.replace(/\p{Cc}/gu, escaped)
+  return value === undefined ? '-' : printable(`${value}`).replace(/[\n\t]/g, escaped)
 }
 
-/** Escapes control characters except newline and tab, so the text is safe for a terminal. */
+/** Like `printable`, and also escapes newlines. */
+export function oneLine(text: string): string {
+  return printable(text).replaceAll('\n', '\\n')
+}
+
+/**
+ * Makes text safe for a terminal: escapes the control characters except newline and tab, Unicode's
+ * line separators, and the characters that reverse the direction of the rest of a line.
+ */
 export function printable(text: string): string {
-  return text.replace(/(?![\n\t])\p{Cc}/gu, escaped)
+  return text.replace(/(?![\n\t])[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu, escaped)
 }
 
 function escaped(character: string): string {

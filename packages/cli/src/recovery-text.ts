@@ -155,7 +155,7 @@ function section(heading: string, lines: readonly string[]): string[] {
 }
 
 function listOf(items: readonly (string | number)[]): string {
-  const named = items.slice(0, maxNamed).map(each => `${each}`.replaceAll('\n', '\\n'))
+  const named = items.slice(0, maxNamed)
   const more = items.length - named.length
   return more > 0 ? `${named.join(', ')} ${moreText(more)}` : named.join(', ')
 }

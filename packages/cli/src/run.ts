@@ -3,7 +3,7 @@
 import { ConfigError, StorageError } from '@klamm/base/env'
 import { CommanderError, InvalidArgumentError } from 'commander'
 import { Exit, exitCodes, exitOf } from './exit-codes.ts'
-import { printStatus } from './output.ts'
+import { printStatus, reportLines } from './output.ts'
 import { newProgram } from './program.ts'
 import { checkOwnVariables } from './variables.ts'
 
@@ -27,7 +27,7 @@ export async function run(args: readonly string[]): Promise<number> {
       return error.exitCode === 0 ? exitCodes.done : exitCodes.usage
     if (error instanceof Exit) return error.code
     if (error instanceof ConfigError) {
-      printStatus(`klamm: ${error.message}`)
+      printStatus(...reportLines(`klamm: ${error.message}`))
       return exitCodes.failed
     }
     if (isFileSystemError(error) || error instanceof StorageError) {

@@ -57,6 +57,9 @@ test('offsets are reset with the flags of kafka-consumer-groups', async () => {
   ])
   expect(await succeeds(`${seek} --to-latest`)).toMatchObject([{ offset: 2 }])
   expect(await succeeds(`${seek} --to earliest`)).toMatchObject([{ offset: 0 }])
+  for (const flag of ['--to-latest', '--to-datetime 2026-01-31T13:00']) {
+    expect(await succeeds(`group seek g -t events ${flag}`)).toMatchObject([{ offset: 2 }])
+  }
   expect(await succeeds('group lag --group g')).toMatchObject([{ lag: 2 }])
   await succeeds('group delete --group g --yes')
 })
@@ -82,10 +85,32 @@ test.each([
   ['topic create a -r 1 --replication-factor 2', '--replicas and --replication-factor conflict'],
   ['topic partitions a x', "'x' is invalid for argument 'count'"],
   ['topic alter a', '--config or --partitions'],
+  ['group seek g -t a -t b --to-latest', 'only one topic'],
+  ['group seek g -t a --to 7', 'it cannot be an offset'],
   ['group seek g -t a --to-earliest --to-latest', '--to-earliest and --to-latest conflict'],
   ['config get table', 'Allowed choices'],
 ])('%s is a usage error', async (line, message) => {
   expect(await run(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) })
+})
+
+test.each([
+  ['acl create --user al\u00a0 --deny read --topic a', 'principal must have no stray spaces'],
+  ['acl create --user User:\tal --deny read --topic a', 'principal must have no stray spaces'],
+  ['acl create --user user:al --deny read --topic a', 'must be written as User:name'],
+  ['acl create --user al --deny read --topic a\u200b*', 'resourceName must have no stray spaces'],
+])('%j is refused', async (line, message) => {
+  expect(await run(line)).toMatchObject({ code: 1, err: expect.stringContaining(message) })
+})
+
+test("a group's id cannot forge a line", async () => {
+  const id = 'forger\nklamm:\x1b[2J'
+  await succeeds('topic create forged')
+  await succeeds(`group seek ${id} -t forged --to start`)
+  for (const line of [`group describe ${id}`, `group delete ${id} --yes`, `group lag ${id}`]) {
+    const { err } = await run(`${line} --format table`)
+    expect(err).toContain('forger\\nklamm:\\u001b[2J')
+    expect(err).not.toContain('forger\n')
+  }
 })
 
 test('setting a config that has no effect prints a notice', async () => {

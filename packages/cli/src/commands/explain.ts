@@ -14,7 +14,14 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { duration } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import { withAdmin } from '../options.ts'
-import { isHumanReadable, printable, printJson, printStatus, write } from '../output.ts'
+import {
+  isHumanReadable,
+  oneLine,
+  printJson,
+  printStatus,
+  write,
+  writeFormatted,
+} from '../output.ts'
 
 const descriptions: Readonly<Record<ExplainKind, string>> = {
   group: 'diagnose why a consumer group or share group is stuck or behind',
@@ -67,19 +74,11 @@ function print({ diagnosis, others, unchecked }: Explanation): void {
     printFinding(finding, `also (${finding.severity})`)
   }
   if (unchecked.length > 0) write('')
-  for (const { what, reason } of unchecked) write(line(`could not check ${what}: ${reason}`))
+  for (const { what, reason } of unchecked) write(`could not check ${what}: ${reason}`)
 }
 
 function printFinding({ summary, evidence, nextStep }: Finding, label: string): void {
-  write(`${styleText('bold', `${label}:`)} ${line(summary)}`)
-  for (const fact of evidence) write(`  - ${line(fact)}`)
-  if (nextStep !== null) write(`${styleText('bold', 'next step:')} ${line(nextStep)}`)
-}
-
-/**
- * Escapes line breaks, so that a name that contains one cannot be mistaken for two lines of the
- * diagnosis.
- */
-function line(text: string): string {
-  return printable(text).replaceAll('\n', '\\n')
+  writeFormatted(`${styleText('bold', `${label}:`)} ${oneLine(summary)}`)
+  for (const fact of evidence) write(`  - ${fact}`)
+  if (nextStep !== null) writeFormatted(`${styleText('bold', 'next step:')} ${oneLine(nextStep)}`)
 }

@@ -10,7 +10,7 @@ import {
   totalLag,
 } from '@klamm/inspect'
 import { shellWord } from '@klamm/inspect/state/core/shell-word'
-import { Command, Option } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { integerList, offsetSpecHelp, parseOffsetSpec } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import { checkGroups, noticeLimitedView } from '../inspect.ts'
@@ -166,22 +166,40 @@ interface SeekOptions {
   readonly partitions?: readonly number[]
   readonly to: string
   readonly dryRun?: true
+  readonly execute?: true
+  /** The flags of kafka-consumer-groups, which only previews unless it gets `--execute`. */
+  readonly toEarliest?: true
+  readonly toLatest?: true
+  readonly toDatetime?: string
   readonly share?: true
+}
+
+/** Kafka's tool resets every topic that is named, so the last one must not win in silence. */
+function onlyTopic(topic: string, before: string | undefined): string {
+  if (before === undefined || before === topic) return topic
+  throw new InvalidArgumentError('only one topic can be given')
 }
 
 function seek(nowMs: () => number): Command {
   return new Command('seek')
     .description('reset the offsets of a group; it must have no active members')
     .argument('<group>')
-    .requiredOption('-t, --topic <topic>')
+    .requiredOption('-t, --topic <topic>', '', onlyTopic)
     .option('-p, --partitions <list>', 'comma-separated partitions; all by default', integerList)
     .requiredOption('--to <place>', offsetSpecHelp)
     .option('--share', 'if the group does not exist, create it as a share group')
     .option('--dry-run', 'print the new offsets without committing them')
-    .addOption(new Option('--execute', 'commit the offsets (the default)').conflicts('dryRun'))
+    .addOption(
+      new Option(
+        '--execute',
+        "commit the offsets; as in Kafka's tool, the flags --to-… need it, but --to does not",
+      ).conflicts('dryRun'),
+    )
     .action((groupId: string, options: SeekOptions, command: Command) =>
       withAdmin(command, async (admin, globals, kafka) => {
-        const { topic, partitions, dryRun = false } = options
+        const { topic, partitions, toEarliest, toLatest, toDatetime, execute } = options
+        const lacksExecute = (toEarliest ?? toLatest ?? toDatetime) !== undefined && !execute
+        const dryRun = options.dryRun ?? lacksExecute
         const to = parseOffsetSpec(options.to, nowMs())
         await checkGroups(kafka, [groupId], 'reset')
         const request = { groupId, topic, partitions, to, dryRun }
@@ -193,6 +211,7 @@ function seek(nowMs: () => number): Command {
           { title: 'PARTITION', cell: ({ partition }) => partition },
           { title: 'OFFSET', cell: ({ offset }) => offset },
         ])
+        if (lacksExecute && !options.dryRun) printStatus('nothing was committed; add --execute')
       }),
     )
 }

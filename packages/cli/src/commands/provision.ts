@@ -17,6 +17,7 @@ import {
   printJson,
   printRows,
   printStatus,
+  reportLines,
   write,
 } from '../output.ts'
 
@@ -145,7 +146,7 @@ function exported(): Command {
       const { cluster } = await commandInputs(command)
       const { textOfProvision } = await import('@klamm/provision')
       const { spec = {} } = await existing(cluster)
-      write(textOfProvision(spec))
+      write(...textOfProvision(spec).split('\n'))
     })
 }
 
@@ -274,7 +275,7 @@ function printOperation(
     { title: 'STARTED', cell: ({ startedMs }) => timeOf(startedMs) },
     { title: 'SECONDS', cell: secondsOf },
   ])
-  if (operation.error !== undefined) write(operation.error)
+  if (operation.error !== undefined) write(...reportLines(operation.error))
 }
 
 function printSteps(options: GlobalOptions, steps: readonly string[]): void {

@@ -9,7 +9,7 @@ import { nonNegativeInteger } from '../arguments.ts'
 import { explaining, openPoint } from '../backup-store.ts'
 import { Exit } from '../exit-codes.ts'
 import { explicitTimeoutMs, type GlobalOptions, withAdmin } from '../options.ts'
-import { isHumanReadable, printable, printJson, printStatus, write } from '../output.ts'
+import { isHumanReadable, printJson, printStatus, write } from '../output.ts'
 import { nextSteps, planLines, reportLines, stepsAfter } from '../recovery-text.ts'
 
 interface RecoverOptions {
@@ -106,9 +106,9 @@ async function offer(
   isText: boolean,
 ): Promise<void> {
   const canAsk = process.stdin.isTTY === true && process.stderr.isTTY === true
-  if (isText) write(printable(lines.join('\n')))
+  if (isText) write(...lines)
   // The operator must see what to confirm, wherever the result goes.
-  else printStatus(lines.join('\n'))
+  else printStatus(...lines)
   const isConfirmed = yes || (canAsk && (await confirm()))
   if (isConfirmed) await apply()
   const steps = isConfirmed ? next : []
@@ -117,7 +117,7 @@ async function offer(
     printStatus(`klamm: nothing was changed${canAsk ? '' : '; add --yes to recover'}`)
     throw new Exit(canAsk ? 'failed' : 'usage')
   }
-  printStatus([`\nRecovered. ${done}`, ...steps.map((step, i) => `  ${i + 1}. ${step}`)].join('\n'))
+  printStatus('', `Recovered. ${done}`, ...steps.map((step, i) => `  ${i + 1}. ${step}`))
 }
 
 async function confirm(): Promise<boolean> {

@@ -90,7 +90,7 @@ async function restore(
   const point = await openPoint(url, options)
   const brokers = layoutOf(point.image, wanted)
   const incomplete = await noticeDefects(point)
-  if (!continuesHistory && point.tieredBytes > 0) printStatus(tierNotice(point))
+  if (!continuesHistory && point.tieredBytes > 0) printStatus(...tierNotice(point))
   const cloneId = options.clone ? uuidFrom(systemRandom()) : undefined
   const { stores, others } = queuesOf(point.image)
   let newHistory: string
@@ -115,11 +115,9 @@ async function restore(
     ? 'Give the brokers the same backup URL.'
     : 'With the same backup URL it replaces the old cluster, so stop that first. For a drill, use --clone.'
   printStatus(
-    [
-      ...nextSteps(path, brokers),
-      ...(options.clone ? cloneNotice(others.map(({ name }) => name)) : [storeNotice]),
-      ...expiryWarning(point, nowMs()),
-    ].join('\n'),
+    ...nextSteps(path, brokers),
+    ...(options.clone ? cloneNotice(others.map(({ name }) => name)) : [storeNotice]),
+    ...expiryWarning(point, nowMs()),
   )
 }
 
@@ -142,11 +140,11 @@ function cloneNotice(unpaused: readonly string[]): string[] {
   ]
 }
 
-function tierNotice({ tieredBytes }: RestorePoint): string {
+function tierNotice({ tieredBytes }: RestorePoint): string[] {
   return [
     `Each replica also gets its tiered records: about ${Math.ceil(tieredBytes / 2 ** 20)} MiB in all.`,
     'If the old cluster has ended for good, --continue-history leaves them in the store.',
-  ].join('\n')
+  ]
 }
 
 function nextSteps(path: string, brokers: readonly PlannedBroker[]): string[] {

@@ -6,7 +6,14 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, positive } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
-import { printable, printFields, printJson, printRows, printStatus, write } from '../output.ts'
+import {
+  printable,
+  printFields,
+  printJson,
+  printRows,
+  printStatus,
+  writeFormatted,
+} from '../output.ts'
 import {
   openEncoder,
   openRegistry,
@@ -78,7 +85,7 @@ function get(): Command {
             : registry.schemaById(id))
           // A pipe gets the text too, so that `klamm schema get S > S.avsc` writes a schema file.
           if (format === 'json') printJson(found)
-          else write(process.stdout.isTTY ? printable(found.schema) : found.schema)
+          else writeFormatted(process.stdout.isTTY ? printable(found.schema) : found.schema)
         }),
     )
 }
@@ -105,7 +112,7 @@ function example(): Command {
           const encoder = await openEncoder(registry, { subject, version, messageName: message })
           const { InvalidData } = await import('@klamm/client/internal/schema-registry')
           try {
-            write(printable(encoder.example()))
+            writeFormatted(printable(encoder.example()))
           } catch (error) {
             throw error instanceof InvalidData ? new ConfigError(error.message) : error
           }

@@ -73,16 +73,18 @@ export async function searchService(command: readonly string[], flags: SearchFla
   const { BugFoundError, InconclusiveError, findBugs } = await import('@klamm/testing/find-bugs')
   const { ShellCommands } = await import('@klamm/testing/internal/find-bugs/commands')
   using shell = new ShellCommands({ ...process.env, ...dependencies })
-  const callbacks = { act: shell.callback(act), check: shell.callback(check), log: printStatus }
+  // Its reports have several lines, and indent the output of the service.
+  const log = (report: string): void => printStatus(...report.split('\n'))
+  const callbacks = { act: shell.callback(act), check: shell.callback(check), log }
   try {
     await findBugs({ ...options, ...callbacks, ...named, command })
   } catch (error) {
     if (error instanceof InconclusiveError) {
-      printStatus(`klamm: ${error.message}`)
+      log(`klamm: ${error.message}`)
       throw new Exit('inconclusive')
     }
     if (!(error instanceof BugFoundError)) throw error
-    write(error.message)
+    write(...error.message.split('\n'))
     throw new Exit('failed')
   }
 }

@@ -10,7 +10,7 @@ import { type AddedJob, type Admin, type JobOptions, type Kafka, KafkaError } fr
 import { InvalidArgumentError } from 'commander'
 import { Exit, exitOf } from '../../exit-codes.ts'
 import type { GlobalOptions } from '../../options.ts'
-import { counted, isHumanReadable, printable, printStatus, write } from '../../output.ts'
+import { counted, isHumanReadable, oneLine, printStatus, writeFormatted } from '../../output.ts'
 import { maxMessageBytesOf, sizeLimits } from '../../produce/target-topic.ts'
 import { exportedJob, type JobToAdd } from './exported-job.ts'
 import { openQueue, type RawQueue } from './open-queue.ts'
@@ -147,7 +147,7 @@ class JobAdder {
       })),
     )
     this.#added += jobs.length
-    write(jobs.map(job => this.#lineOf(job)).join('\n'))
+    writeFormatted(jobs.map(job => this.#lineOf(job)).join('\n'))
     const dropped = jobs.find(({ duplicate }) => duplicate)
     if (dropped !== undefined) printStatus(`job ${dropped.id} was not added: its id is a duplicate`)
   }
@@ -220,6 +220,6 @@ class JobAdder {
   }
 
   #lineOf({ id, name, duplicate }: AddedJob<Buffer>): string {
-    return printable(isHumanReadable(this.#globals) ? id : JSON.stringify({ id, name, duplicate }))
+    return oneLine(isHumanReadable(this.#globals) ? id : JSON.stringify({ id, name, duplicate }))
   }
 }

@@ -10,7 +10,6 @@ import type { GlobalOptions } from '../../options.ts'
 import {
   type Column,
   isHumanReadable,
-  printable,
   printFields,
   printJson,
   printRows,
@@ -158,9 +157,9 @@ export function printJob(globals: GlobalOptions, job: JobDetails<Buffer, Buffer>
     const when = `${timeText(startedAt)} on ${attempt.worker}`
     printStack(`the attempt of ${when} failed after ${endedAt - startedAt} ms`, attempt)
   }
-  if (job.log.length > 0) write('\nlog')
+  if (job.log.length > 0) write('', 'log')
   for (const { at, text } of job.log) {
-    write(`  ${timeText(at)}  ${printable(text).replaceAll('\n', '\\n')}`)
+    write(`  ${timeText(at)}  ${text}`)
   }
 }
 

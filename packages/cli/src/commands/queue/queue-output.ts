@@ -25,6 +25,7 @@ import {
   printRows,
   printStatus,
   write,
+  writeFormatted,
 } from '../../output.ts'
 import { isBullmq, openQueue, type RawQueue } from './open-queue.ts'
 import { settingNotes } from './setting-notes.ts'
@@ -282,10 +283,10 @@ export function printStack(
   title: string,
   { error, stack = error }: { readonly error?: string | undefined; stack?: string | undefined },
 ): void {
-  write(printable(title).replaceAll('\n', '\\n'))
+  write(title)
   if (error === undefined || stack === undefined) return
   const text = stack.includes(error) ? stack : `${error}\n${stack}`
-  write(`${printable(text).replace(/^/gm, '  ')}\n`)
+  writeFormatted(`${printable(text).replace(/^/gm, '  ')}\n`)
 }
 
 export function backoffText(backoff: QueueSettings['backoff']): string {

@@ -11,7 +11,7 @@ import {
   printJson,
   printRows,
   printStatus,
-  write,
+  writeFormatted,
 } from '../../output.ts'
 import { payloadText, printCursor } from './job-output.ts'
 import { openQueue } from './open-queue.ts'
@@ -41,7 +41,7 @@ export function stateCommand(): Command {
             throw new Exit('notFound')
           }
           const [value, valueEncoding] = encoded(state)
-          if (isHumanReadable(globals)) write(printable(payloadText(state) ?? ''))
+          if (isHumanReadable(globals)) writeFormatted(printable(payloadText(state) ?? ''))
           else printJson({ key, value, valueEncoding })
           return
         }
