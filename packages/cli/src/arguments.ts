@@ -108,8 +108,8 @@ function dateMs(text: string): number {
   const start = /^(?:\d|mon|tue|wed|thu|fri|sat|sun|jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec)/i
   if (!start.test(text) || !/\d{4}|\d+\/\d+\/\d+/.test(text)) return Number.NaN
   // It also reads February 30 as a day in March.
-  const [date, day] = /^\d{4}-\d\d-(\d\d)/.exec(text) ?? []
-  const exists = date === undefined || new Date(date).getUTCDate() === Number(day)
+  const [date, year, month] = /^(\d{4})-(\d\d)-\d\d/.exec(text) ?? []
+  const exists = date === undefined || Date.parse(date) < Date.UTC(Number(year), Number(month))
   return exists ? Date.parse(text) : Number.NaN
 }
 

@@ -77,7 +77,7 @@ export function write(...lines: readonly string[]): void {
   writeFormatted(lines.map(oneLine).join('\n'))
 }
 
-/** Writes text with styles or several lines, in which the caller has escaped all untrusted parts. */
+/** Writes text with styles or several lines, whose untrusted parts the caller has escaped. */
 export function writeFormatted(text: string): void {
   process.stdout.write(`${text}\n`)
 }

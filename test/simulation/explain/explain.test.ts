@@ -84,7 +84,7 @@ describe('no false alarm', () => {
     async s => {
       await s.topic(1)
       await s.openTransaction()
-      s.consume()
+      s.consume(undefined, { isolationLevel: 'read_uncommitted' })
       return s.explain('group')
     },
   )
