@@ -42,6 +42,10 @@ function parseRow(call: Call): readonly Names[] {
   return row
 }
 
+export function optionNamesOf(call: Call): readonly string[] {
+  return [...(rowOf(call)[0]?.keys() ?? [])]
+}
+
 /**
  * The error message for the first option of these arguments that `call` does not have. An argument
  * may be an array of objects. An option that is undefined counts as absent. Allocates nothing for

@@ -154,7 +154,7 @@ export function definitionOf(
     ...workersOf(code, client, opener, onFailure),
     [deployLink]: { ...code, hasOnFailure: onFailure !== undefined },
     open: () => open(),
-    close: options => refusal('queue.close', options) ?? opener().close(options),
+    close: options => refusal('close', options) ?? opener().close(options),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),
     get [jobLink](): never {
       throw notAJob(name, kinds)

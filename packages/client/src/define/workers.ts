@@ -11,7 +11,7 @@ import {
   whenLoaded,
 } from '../queue/definitions/definitions.ts'
 import { hasCode } from '../queue/errors/errors.ts'
-import { checkNames } from '../queue/options/options.ts'
+import { checkCall, checkNames } from '../queue/options/options.ts'
 import {
   idleWorkerOptionNames,
   type ReplayLink,
@@ -111,7 +111,7 @@ export function workersOf(
       )
     },
     threadHandler(handlers: unknown, options: Use & Errors = {}) {
-      checkNames('threadHandler', options, ['use', 'errors'])
+      checkCall('threadHandler', options)
       const handler = inThread(name, handlerOfAll(name, kinds, handlers, options.use), values)
       const errors = withErrors(definedErrors, options.errors)
       return Object.assign(handler, { [replayLink]: { errors, values: stepValues } })

@@ -25,6 +25,7 @@ import {
 } from './definitions/definitions.ts'
 import { closedError, needsKlamm } from './errors/errors.ts'
 import {
+  checkCall,
   checkJobId,
   checkJobOptions,
   checkLabel,
@@ -302,7 +303,7 @@ export class Queue<
     checkJobId(id)
     // Other values are ignored: as the callback of `map`, for example, it gets an index.
     const options = typeof given === 'object' ? (given ?? {}) : {}
-    checkNames('cancel', options, ['children'])
+    checkCall('cancel', options)
     checkOneOf('children', options.children, [true, false])
     if (id.startsWith(schedulerPrefix)) {
       throw invalid(`cannot cancel ${formatValue(id)}: it is a scheduler; use removeJobScheduler`)
@@ -446,7 +447,7 @@ export class Queue<
    */
   async retry(id: string, options: JobRetryOptions = {}): Promise<boolean> {
     checkJobId(id)
-    checkNames('retry', options, ['from', 'force'])
+    checkCall('retry', options)
     checkOneOf('force', options.force, [true, false])
     if (options.from !== undefined) checkLabel('from', options.from)
     return await this[storeFor]('retry').control.retry(id, options.from, options.force || undefined)
@@ -519,7 +520,7 @@ export class Queue<
   ): Promise<boolean> {
     checkJobId(id)
     checkLabel('the name of a signal', name)
-    checkNames('signal', options, ['repeat'])
+    checkCall('signal', options)
     if (options.repeat !== undefined) checkOneOf('repeat', options.repeat, [true, false])
     const { control } = this[storeFor]('signal')
     return await this[sendLimit](limit =>
@@ -658,7 +659,7 @@ export class Queue<
   async close<Form extends string = 'text'>(
     options: { readonly timeoutMs?: DurationIn<Form> | undefined } = {},
   ): Promise<void> {
-    checkNames('close', options, ['timeoutMs'])
+    checkCall('close', options)
     const { timeoutMs = defaultCloseMs } = inMs<{ timeoutMs?: number | undefined }>(options)
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
     const nowMs = this.#context.core.env.clock.monotonicMs()

@@ -15,7 +15,7 @@ import { deliveryMs } from '../common/limits.ts'
 import { type JobLink, linkOf } from '../definitions/definitions.ts'
 import { hasCode } from '../errors/errors.ts'
 import { DelayedError } from '../errors/retry-after.ts'
-import { checkNames, waitOptionsOf } from '../options/options.ts'
+import { checkCall, waitOptionsOf } from '../options/options.ts'
 import type { Payloads } from '../payloads/records.ts'
 import { bytesOf, referenceTo, tryDecode } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
@@ -33,7 +33,7 @@ export async function addFlow(
   jobs: readonly FlowJob[],
   options: Pick<AddOptions, 'signal'>,
 ): Promise<AddedFlow> {
-  checkNames('addFlow', options, ['signal'])
+  checkCall('addFlow', options)
   const { signal } = options
   const sorted = sortedFlow(Array.isArray(jobs) ? jobs.map(withDefaults) : jobs)
   const links = sorted.map(({ job }) => linkOf(job.queue))

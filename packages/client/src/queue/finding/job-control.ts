@@ -7,7 +7,13 @@ import { checkOneOf, formatValue } from '../../option-checks.ts'
 import type { JobAdder } from '../adding/job-adder.ts'
 import type { SelectedIds } from '../backend/dead-letters.ts'
 import { whenPrepared } from '../backend/preparing.ts'
-import { checkJobOptions, checkLabel, checkNames, runOptionNames } from '../options/options.ts'
+import {
+  checkCall,
+  checkJobOptions,
+  checkLabel,
+  checkNames,
+  runOptionNames,
+} from '../options/options.ts'
 import { warnOfSeconds } from '../options/unit-warnings.ts'
 import { randomId } from '../payloads/records.ts'
 import { warnOf } from '../setup/declaring.ts'
@@ -117,7 +123,7 @@ export class JobControl<Data> {
   }
 
   async drain(options: DrainOptions): Promise<number> {
-    checkNames('drain', options, ['states', 'group'])
+    checkCall('drain', options)
     const { states = ['waiting', 'delayed'], group } = options
     if (!Array.isArray(states)) throw invalid(`states must be an array, got ${formatValue(states)}`)
     // In the order in which jobs move, so that none escapes.

@@ -2,7 +2,7 @@
 // misspelled or BullMQ-only option would otherwise be silently ignored.
 
 import { Buffer } from 'node:buffer'
-import { unknownOptionText } from '@klamm/base/options'
+import { type Call, optionNamesOf, unknownOptionText } from '@klamm/base/options'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
@@ -109,6 +109,11 @@ export function checkNames(
     const hint = isAdviceUseful ? advice.get(name) : undefined
     throw invalid(unknownOptionText(where, name, listed, hint))
   }
+}
+
+/** `checkNames` for a call that has a row in the table of options. */
+export function checkCall(call: Call, options: unknown): void {
+  checkNames(call, options, optionNamesOf(call))
 }
 
 export function checkDuration(name: string, value: unknown): void {
@@ -221,7 +226,7 @@ export function checkJobOptions(options: JobOptions): void {
 }
 
 function checkDebounce(options: JobOptions, debounce: DebounceOptions): void {
-  checkNames('debounce', debounce, ['wait', 'maxWait'])
+  checkCall('debounce', debounce)
   const { wait, maxWait } = debounce
   checkInteger('debounce.wait', wait, 0, 100 * yearMs)
   if (maxWait !== undefined) checkInteger('debounce.maxWait', maxWait, wait, 100 * yearMs)
@@ -243,8 +248,8 @@ function checkRunOptions({ priority, attempts, backoff, timeout }: JobRunOptions
 /** The broker, not the client, validates the cron pattern and the time zone. */
 export function checkScheduler(id: string, repeat: RepeatOptions, template: JobTemplate): void {
   checkLabel('the id of a scheduler', id)
-  checkNames('a scheduler', repeat, ['pattern', 'every', 'tz', 'missed', 'overlap'])
-  checkNames("a scheduler's job template", template, ['name', 'data', 'opts'])
+  checkCall('a scheduler', repeat)
+  checkCall("a scheduler's job template", template)
   const { pattern, every, tz, missed, overlap } = repeat
   const { name = id, opts = {} } = template
   if (every === undefined) checkLabel('pattern', pattern)
@@ -259,14 +264,14 @@ export function checkScheduler(id: string, repeat: RepeatOptions, template: JobT
 }
 
 export function waitOptionsOf(options: WaitOptions = {}): WaitOptions & { timeoutMs: number } {
-  checkNames('waitUntilFinished', options, ['timeoutMs', 'signal', 'onProgress'])
+  checkCall('waitUntilFinished', options)
   const { timeoutMs = defaultWaitMs } = inMs<WaitOptions>(options)
   checkInteger('timeoutMs', timeoutMs, 1, maxTimerMs)
   return { ...options, timeoutMs }
 }
 
 export function checkOutputOptions(options: OutputOptions): void {
-  checkNames('output', options, ['after', 'follow', 'onVoid', 'signal'])
+  checkCall('output', options)
   if (options.onVoid !== undefined && typeof options.onVoid !== 'function') {
     throw invalid(`onVoid must be a function, got ${formatValue(options.onVoid)}`)
   }

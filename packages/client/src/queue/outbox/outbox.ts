@@ -13,7 +13,7 @@ import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { Producer } from '../../producer/producer.ts'
 import { defaultDedupMs, maxTimerMs } from '../common/limits.ts'
 import { asError } from '../errors/thrown.ts'
-import { checkNames, limitOf } from '../options/options.ts'
+import { checkCall, checkNames, limitOf } from '../options/options.ts'
 import type {
   OutboxCounts,
   OutboxEvents,
@@ -174,7 +174,7 @@ export class Outbox implements AsyncDisposable {
    * sending. Pending rows stay for the next relay. Does not close the pool.
    */
   async close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
-    checkNames('close', options, ['timeoutMs'])
+    checkCall('close', options)
     const { timeoutMs = defaultCloseMs } = options
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
     this.#closing.abort()

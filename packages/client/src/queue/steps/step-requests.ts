@@ -9,6 +9,7 @@ import { checkOneOf, formatValue } from '../../option-checks.ts'
 import { retryAfterMs } from '../errors/retry-after.ts'
 import type { ErrorFields } from '../errors/thrown.ts'
 import {
+  checkCall,
   checkDuration,
   checkJobOptions,
   checkLabel,
@@ -22,13 +23,7 @@ export function checkStep(request: StepRequest): void {
   checkLabel('the name of a step', request.name)
   if (request.kind === 'run') {
     if (request.options === undefined) return
-    checkNames('step.run', request.options, [
-      'attempts',
-      'backoff',
-      'timeout',
-      'undo',
-      'undoOnError',
-    ])
+    checkCall('step.run', request.options)
     checkJobOptions(request.options)
     const { undo, undoOnError } = request.options
     if (undo !== undefined) throw invalid(`undo must be a function, got ${formatValue(undo)}`)
@@ -42,7 +37,7 @@ export function checkStep(request: StepRequest): void {
     }
   } else if (request.kind === 'event') {
     if ('events' in request) checkEvents(request.events, request.options ?? {})
-    else checkNames('step.waitForEvent', request.options ?? {}, ['timeout', 'event'])
+    else checkCall('step.waitForEvent', request.options ?? {})
     if (request.options?.event !== undefined) checkLabel('event', request.options.event)
     if (request.options?.timeout !== undefined) checkWait('timeout', request.options.timeout)
   } else if (request.kind === 'invoke') {
@@ -66,7 +61,7 @@ function checkEvents(events: unknown, options: object): void {
     throw invalid(`the events of step.waitForAnyEvent must be ${rule}, got ${formatValue(events)}`)
   }
   for (const event of events) checkLabel('an event', event)
-  checkNames('step.waitForAnyEvent', options, ['timeout'])
+  checkCall('step.waitForAnyEvent', options)
 }
 
 /** A negative duration is the time left until a date that has passed. */

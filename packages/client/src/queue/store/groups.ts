@@ -3,7 +3,7 @@
 
 import { type DescribedGroup, type GroupRules, jobLimits } from '@klamm/protocol/jobs'
 import { checkOneOf } from '../../option-checks.ts'
-import { checkLabel, checkNames, limitOf } from '../options/options.ts'
+import { checkCall, checkLabel, checkNames, limitOf } from '../options/options.ts'
 import { checkLimits } from '../options/settings.ts'
 import type { GroupInfo, GroupOptions, GroupPage, PageOptions } from '../types/lookup-types.ts'
 import type { RateLimit } from '../types/types.ts'
@@ -23,7 +23,7 @@ export class Groups {
   }
 
   async set(group: string, options: GroupOptions): Promise<void> {
-    checkNames('a group', options, ['concurrency', 'limiter', 'paused'])
+    checkCall('a group', options)
     const { concurrency, limiter, paused } = options
     checkLimits(
       '',

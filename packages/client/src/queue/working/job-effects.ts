@@ -14,7 +14,13 @@ import { lateInvokeMs, yearMs } from '../common/limits.ts'
 import { checkedDataOf } from '../definitions/definitions.ts'
 import { UnrecoverableError } from '../errors/errors.ts'
 import { markOversize } from '../errors/thrown.ts'
-import { checkJobOptions, checkLabel, checkNames, jobOptionNames } from '../options/options.ts'
+import {
+  checkCall,
+  checkJobOptions,
+  checkLabel,
+  checkNames,
+  jobOptionNames,
+} from '../options/options.ts'
 import { warnOfSeconds } from '../options/unit-warnings.ts'
 import type { Payloads } from '../payloads/records.ts'
 import type { HeldJob } from '../store/claim-session.ts'
@@ -77,7 +83,7 @@ export class JobEffects implements EffectHost {
     if (this.#isLate('state.set')) return
     const [values, key] = this.#keyState()
     const options = inMs<typeof given>(given)
-    if (options !== undefined) checkNames('state.set', options, ['ttl'])
+    if (options !== undefined) checkCall('state.set', options)
     if (options?.ttl !== undefined) checkInteger('ttl', options.ttl, 1, 100 * yearMs)
     warnOfSeconds(this.#store.context, 'ttl', given?.ttl)
     if (value === undefined)

@@ -30,7 +30,7 @@ import {
 } from '../definitions/definitions.ts'
 import { hasCode } from '../errors/errors.ts'
 import { asError } from '../errors/thrown.ts'
-import { checkLabel, checkNames } from '../options/options.ts'
+import { checkCall, checkLabel } from '../options/options.ts'
 import {
   checkReplayOptions,
   idleWorkerOptionNames,
@@ -221,7 +221,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   async close<Form extends string = 'text'>(
     options: { readonly timeoutMs?: DurationIn<Form> | undefined } = {},
   ): Promise<void> {
-    checkNames('close', options, ['timeoutMs'])
+    checkCall('close', options)
     const { timeoutMs = defaultCloseMs } = inMs<{ timeoutMs?: number | undefined }>(options)
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
     const { clock } = this.#core.env

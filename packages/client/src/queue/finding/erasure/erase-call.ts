@@ -10,7 +10,7 @@ import type { CronRecords } from '../../cluster/schedule-topic.ts'
 import type { QueueContext } from '../../cluster/stored-queue.ts'
 import { queueNameOf, topicsOf } from '../../common/topics.ts'
 import { hasCode } from '../../errors/errors.ts'
-import { checkJobId, checkLabel, checkNames } from '../../options/options.ts'
+import { checkCall, checkJobId, checkLabel } from '../../options/options.ts'
 import { Leaders } from '../../store/leaders.ts'
 import { Operations } from '../../store/operations.ts'
 import type { Store } from '../../store/store.ts'
@@ -44,13 +44,7 @@ export class EraseCall implements Disposable {
   #reported = ''
 
   constructor(store: Store, target: EraseTarget, options: EraseOptions) {
-    checkNames('erase', options, [
-      'timeoutMs',
-      'signal',
-      'ignoreRetention',
-      'onProgress',
-      'children',
-    ])
+    checkCall('erase', options)
     const { timeoutMs, ignoreRetention, onProgress, children } = options
     checkOneOf('ignoreRetention', ignoreRetention, [true, false])
     checkOneOf('children', children, [true, false])
