@@ -48,11 +48,38 @@ export function optionNamesOf(call: Call): readonly string[] {
 
 /**
  * The error message for the first option of these arguments that `call` does not have. An argument
- * may be an array of objects. An option that is undefined counts as absent. Allocates nothing for
- * valid options, so a hot path can call it.
+ * may be an array of objects. An option that is undefined counts as absent.
  */
 export function unknownOptionOf(call: Call, first: unknown, second?: unknown): string | undefined {
   return unknownIn(call, 0, first) ?? unknownIn(call, 1, second)
+}
+
+/**
+ * `unknownOptionOf` for one argument of a hot path. Its callers mostly pass the same names in the
+ * same order, so it compares them with the last valid ones, and looks up nothing.
+ */
+export class RepeatedCheck {
+  readonly #call: Call
+  readonly #argument: number
+  #valid: readonly string[] = []
+
+  constructor(call: Call, argument = 0) {
+    this.#call = call
+    this.#argument = argument
+  }
+
+  unknownOptionOf(given: object | undefined): string | undefined {
+    let at = 0
+    for (const name in given) if (name !== this.#valid[at++]) return this.#lookUp(given)
+    return undefined
+  }
+
+  #lookUp(given: object | undefined): string | undefined {
+    const known = rowOf(this.#call)[this.#argument]
+    const names = Object.keys(given ?? {})
+    if (names.every(name => known?.get(name) === false)) this.#valid = names
+    return unknownIn(this.#call, this.#argument, given)
+  }
 }
 
 function unknownIn(call: Call, argument: number, given: unknown): string | undefined {

@@ -44,6 +44,7 @@ test(
     await kafka.admin().createTopics({ topics: [{ topic: 't', numPartitions: 1 }] })
     const producer = kafka.producer()
     await producer.send({ ...record, ...{ timeout: undefined } })
+    await expect(producer.send({ ...record, ...{ timeout: 1 } })).rejects.toThrow('not an option')
     class Forwarder {
       readonly done = Promise.withResolvers<unknown>()
       readonly eachMessage = (message: Message) => {

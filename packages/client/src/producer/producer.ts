@@ -3,6 +3,7 @@
 
 import { transient } from '@klamm/base'
 import { Deadline, once } from '@klamm/base/env'
+import { RepeatedCheck } from '@klamm/base/options'
 import type { ClientCore } from '../core.ts'
 import type { SendEvent } from '../diagnostics.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
@@ -48,6 +49,12 @@ export const recoverSerializers = Symbol('recoverSerializers')
 
 /** Batches of several partitions share a request up to this size. */
 const maxRequestBytes = 1024 * 1024
+
+const checks = {
+  record: new RepeatedCheck('producer.send'),
+  options: new RepeatedCheck('producer.send', 1),
+  message: new RepeatedCheck('a message'),
+}
 
 /**
  * Sends records to topics. The records of each partition are stored in the order of the `send()`
@@ -257,7 +264,9 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   #send(record: ProducerRecord<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
     try {
       this.#throwIfClosed()
-      checkOptions('producer.send', record, options)
+      const problem =
+        checks.record.unknownOptionOf(record) ?? checks.options.unknownOptionOf(options)
+      if (problem !== undefined) throw invalid(problem)
       if (this.#preparing !== undefined && !(isSerialized in record)) {
         const topicMessages = [{ topic: record.topic, messages: record.messages }]
         return this.#sendBatch({ ...settingsIn(record), topicMessages }, options)
@@ -304,7 +313,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     calledAtMs?: number,
   ): SendCall {
     // The others come from the same code, and checking each would slow down large sends.
-    checkOptions('a message', messages?.[0])
+    const problem = checks.message.unknownOptionOf(messages?.[0])
+    if (problem !== undefined) throw invalid(problem)
     const { clock } = this.#core.env
     return this.#calls.make(topic, messages, settings, {
       nowMs: calledAtMs ?? clock.monotonicMs(),
