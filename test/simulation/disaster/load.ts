@@ -63,6 +63,8 @@ export async function startLoad(env: Env, onAck: (record: Acknowledged) => void)
     topics,
     fromBeginning: true,
     autoCommitIntervalMs: 200,
+    // It also commits offsets beyond an open transaction.
+    isolationLevel: 'read_uncommitted',
   })
   consumer.run({ eachMessage() {} }).catch(ignoreKafkaError)
   for (const name of Object.keys(queueReplicaCounts)) {

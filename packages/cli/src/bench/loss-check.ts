@@ -78,7 +78,9 @@ async function readTopic({ kafka, threads, signal, onProgress, stack }: Search):
     settings.partitions.map(partition => ({ topic, partition })),
   )
   const admin = stack.use(kafka.admin())
-  const consumer = kafka.consumer({ partitions, fromBeginning: true })
+  // A record behind another producer's open transaction is not lost.
+  const isolationLevel = 'read_uncommitted'
+  const consumer = kafka.consumer({ partitions, fromBeginning: true, isolationLevel })
   stack.defer(() => consumer.close(immediately))
   let read = 0
   const running = consumer.run({

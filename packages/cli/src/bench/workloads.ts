@@ -300,7 +300,8 @@ function openConsumer(
   },
 ): Consumer {
   const partitions = settings.partitions.map(partition => ({ topic: settings.name, partition }))
-  const consumer = kafka.consumer({ ...options, partitions })
+  // A run reads to the high watermark, which an open transaction in the topic must not prevent.
+  const consumer = kafka.consumer({ ...options, partitions, isolationLevel: 'read_uncommitted' })
   stack.defer(() => consumer.close(immediately))
   return consumer
 }
