@@ -72,6 +72,15 @@ const deliberateVersions = new Map<string, string>([
   ['InitProducerId', '0-6'],
   // v3 adds errorMessage only.
   ['DeleteGroups', '0-3'],
+  // Kafka 4.0 removed their oldest versions (KIP-896), which clients of Kafka 3.9 still send.
+  ['OffsetCommit', '2-10'],
+  ['DescribeConfigs', '1-4'],
+  ['CreateTopics', '2-7'],
+  ['DeleteTopics', '1-6'],
+  ['DescribeAcls', '1-3'],
+  ['CreateAcls', '1-3'],
+  ['DeleteAcls', '1-3'],
+  ['DescribeLogDirs', '1-5'],
 ])
 
 const acknowledgementBatches = ['ShareFetch', 'ShareAcknowledge'].map(

@@ -232,7 +232,7 @@ test('returns the offset and metadata committed with each OffsetCommit version',
     const known = await coordinator.ask(Metadata, 12, { topics: [{ topicId, name: null }] })
     return known.topics[0]?.partitions[0]
   }, `the coordinator to know ${name}`)
-  for (let version = 2; version <= 10; version++) {
+  for (let version = 1; version <= 10; version++) {
     const noted = { committedOffset: version, committedMetadata: `note ${version}` }
     const partitions = [{ partitionIndex: 0, committedLeaderEpoch: 0, ...noted }]
     const { topics } = await coordinator.ask(OffsetCommit, version, {

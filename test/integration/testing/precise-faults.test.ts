@@ -188,7 +188,12 @@ describe('in any mode', () => {
     await faults.answer({ api: 'OffsetCommit', groupId: 'committer', topic: 'bad', error })
     await faults.answer({ api: 'Metadata', topic: 'bad', error })
     using raw = new RawClient(addressOf(1))
-    const offset = { committedOffset: 1, committedLeaderEpoch: -1, committedMetadata: null }
+    const offset = {
+      committedOffset: 1,
+      committedLeaderEpoch: -1,
+      commitTimestamp: -1,
+      committedMetadata: null,
+    }
     const both = ['bad', 'good'].map(name => {
       return { name, topicId: 'A'.repeat(22), partitions: [{ partitionIndex: 0, ...offset }] }
     })

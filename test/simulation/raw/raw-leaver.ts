@@ -128,7 +128,12 @@ export class RawLeaver {
   }
 
   async #commit({ generationId, ...member }: Member): Promise<ErrorName | undefined> {
-    const offset = { committedOffset: 0, committedLeaderEpoch: -1, committedMetadata: null }
+    const offset = {
+      committedOffset: 0,
+      committedLeaderEpoch: -1,
+      commitTimestamp: -1,
+      committedMetadata: null,
+    }
     const partitions = [{ partitionIndex: 0, ...offset }]
     const topics = [{ name: this.#options.topic, topicId: '', partitions }]
     const body = { ...member, generationIdOrMemberEpoch: generationId, retentionTimeMs: -1, topics }

@@ -71,6 +71,7 @@ export class RawZombie {
       partitionIndex: 0,
       committedOffset: 0,
       committedLeaderEpoch: -1,
+      commitTimestamp: -1,
       committedMetadata: null,
     }
     const response = await this.#client.ask(coordinator, connection =>

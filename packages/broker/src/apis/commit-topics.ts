@@ -1,14 +1,14 @@
 // Processes the topic lists of OffsetCommit and TxnOffsetCommit requests, which have the same
 // shape.
 
-import { errorCodes, type OffsetCommitRequest, type OffsetCommitResponse } from '@klamm/protocol'
+import { errorCodes, type OffsetCommitResponse, type TxnOffsetCommitRequest } from '@klamm/protocol'
 import type {
   OffsetCommitRequest as Commit,
   OffsetCommitReply,
 } from '../coordinator/group/core/types.ts'
 import type { MetadataImage, TopicImage } from '../metadata/index.ts'
 
-type RequestedTopics = OffsetCommitRequest['topics']
+type RequestedTopics = TxnOffsetCommitRequest['topics']
 
 /**
  * Calls `commit` with the requested partitions that exist; skips the call if none of them exists.

@@ -16,7 +16,7 @@ type Needs = Pick<BrokerServices, 'controller'>
 
 export const createAcls = handler({
   schema: CreateAcls,
-  versions: [1, 3],
+  versions: [0, 3],
   runsOn: 'controller',
   async handle(
     { controller }: Needs,

@@ -23,7 +23,7 @@ for (const apiVersion of versionsOf(createTopics)) {
     expect(created?.numPartitions).toBe(apiVersion >= 5 ? 2 : -1)
     expect(created?.replicationFactor).toBe(apiVersion >= 5 ? 3 : -1)
     expect(refused).toMatchObject({ name: 'u', errorCode: errorCodes.INVALID_PARTITIONS })
-    expect(refused?.errorMessage).toContain('larger than 0')
+    if (apiVersion >= 1) expect(refused?.errorMessage).toContain('larger than 0')
     expect(cluster.image.topics.sortedNames()).toEqual(['t'])
   })
 }

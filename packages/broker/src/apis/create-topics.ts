@@ -21,7 +21,7 @@ type Topic = CreateTopicsResponse['topics'][number]
 
 export const createTopics = handler({
   schema: CreateTopics,
-  versions: [2, 7],
+  versions: [0, 7],
   runsOn: 'controller',
   isIdempotent: false,
   async handle(

@@ -17,7 +17,7 @@ type Needs = Pick<BrokerServices, 'controller'>
 
 export const deleteAcls = handler({
   schema: DeleteAcls,
-  versions: [1, 3],
+  versions: [0, 3],
   runsOn: 'controller',
   // Not safe to retry: a repeated request would report that no ACLs matched.
   isIdempotent: false,

@@ -17,7 +17,7 @@ type Needs = Pick<BrokerServices, 'controller'>
 
 export const deleteTopics = handler({
   schema: DeleteTopics,
-  versions: [1, 6],
+  versions: [0, 6],
   runsOn: 'controller',
   isIdempotent: false,
   async handle(

@@ -19,7 +19,7 @@ type Resource = DescribeAclsResponse['resources'][number]
 
 export const describeAcls = handler({
   schema: DescribeAcls,
-  versions: [1, 3],
+  versions: [0, 3],
   readsMetadata: true,
   handle({ metadata }: Needs, { access }, request: DescribeAclsRequest): DescribeAclsResponse {
     requireAuthorizer(access)

@@ -13,7 +13,19 @@ const resource = (resourceType: number, resourceName: string, keys: string[] | n
   configurationKeys: keys,
 })
 
-for (const apiVersion of versionsOf(describeConfigs)) {
+test('version 0 marks only built-in values as defaults', async () => {
+  const cluster = clusterOf({ 'message.max.bytes': '77' })
+  cluster.createTopic('t', { configs: [{ name: 'retention.ms', value: '5' }] })
+  const resources = [resource(2, 't', ['cleanup.policy', 'max.message.bytes', 'retention.ms'])]
+  const response = await ask(describeConfigs, servicesOf(cluster), { apiVersion: 0 }, { resources })
+  expect(response.results[0]?.configs).toMatchObject([
+    { name: 'cleanup.policy', value: 'delete', isDefault: true },
+    { name: 'max.message.bytes', value: '77', isDefault: false },
+    { name: 'retention.ms', value: '5', isDefault: false },
+  ])
+})
+
+for (const apiVersion of versionsOf(describeConfigs).filter(version => version >= 1)) {
   test(`version ${apiVersion} returns every config of a topic with its source`, async () => {
     const cluster = clusterOf({ 'message.max.bytes': '77' })
     cluster.createTopic('t', { configs: [{ name: 'retention.ms', value: '5' }] })

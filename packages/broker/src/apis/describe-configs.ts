@@ -40,7 +40,7 @@ type Found =
 
 export const describeConfigs = handler({
   schema: DescribeConfigs,
-  versions: [1, 4],
+  versions: [0, 4],
   readsMetadata: true,
   handle(needs: Needs, _context, request: DescribeConfigsRequest): DescribeConfigsResponse {
     const resources = deduplicate(request.resources, ({ configurationKeys, ...resource }) => {
@@ -106,6 +106,7 @@ function configOf(
 ): Result['configs'][number] {
   return {
     ...commonConfigFields(entry),
+    isDefault: entry.source === 'default',
     synonyms: includeSynonyms
       ? entry.synonyms.map(({ name, value, source }) => ({
           name,

@@ -20,7 +20,7 @@ type Topic = DescribeLogDirsResponse['results'][number]['topics'][number]
 
 export const describeLogDirs = handler({
   schema: DescribeLogDirs,
-  versions: [1, 5],
+  versions: [0, 5],
   handle(needs: Needs, _context, { topics }: DescribeLogDirsRequest): DescribeLogDirsResponse {
     const disk = needs.disk()
     // In-memory and elastic file systems can report more free space than a safe integer holds.

@@ -11,12 +11,13 @@ const ranges = advertised(handlers).map(({ apiKey, minVersion, maxVersion }) => 
 
 // Older clients need the lowest versions (see KIP-896): KafkaJS needs DeleteTopics 1, aiokafka
 // needs FindCoordinator 1, and librdkafka detects compression support by Produce 0 (KAFKA-18659).
+// sarama 1.38 and kafka-go 0.4.47 send versions that Kafka 4.0 removed, whatever is advertised.
 const promised = [
   'Produce 0-13',
   'Fetch 4-18',
   'ListOffsets 1-11',
   'Metadata 0-13',
-  'OffsetCommit 2-10',
+  'OffsetCommit 1-10',
   'OffsetFetch 1-10',
   'FindCoordinator 0-6',
   // Some clients still require versions 0 and 1 (KAFKA-19444).
@@ -28,8 +29,8 @@ const promised = [
   'ListGroups 0-5',
   'SaslHandshake 0-1',
   'ApiVersions 0-5',
-  'CreateTopics 2-7',
-  'DeleteTopics 1-6',
+  'CreateTopics 0-7',
+  'DeleteTopics 0-6',
   'DeleteRecords 0-2',
   'InitProducerId 0-5',
   'OffsetForLeaderEpoch 2-4',
@@ -38,12 +39,12 @@ const promised = [
   'EndTxn 0-5',
   'WriteTxnMarkers 1-2',
   'TxnOffsetCommit 0-6',
-  'DescribeAcls 1-3',
-  'CreateAcls 1-3',
-  'DeleteAcls 1-3',
-  'DescribeConfigs 1-4',
+  'DescribeAcls 0-3',
+  'CreateAcls 0-3',
+  'DeleteAcls 0-3',
+  'DescribeConfigs 0-4',
   'AlterConfigs 0-2',
-  'DescribeLogDirs 1-5',
+  'DescribeLogDirs 0-5',
   'SaslAuthenticate 0-2',
   'CreatePartitions 0-3',
   'DeleteGroups 0-2',

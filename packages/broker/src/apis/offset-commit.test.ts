@@ -31,7 +31,13 @@ function coordinator() {
 }
 
 function partition(partitionIndex: number, committedOffset = 5) {
-  return { partitionIndex, committedOffset, committedLeaderEpoch: 2, committedMetadata: null }
+  return {
+    partitionIndex,
+    committedOffset,
+    committedLeaderEpoch: 2,
+    commitTimestamp: -1,
+    committedMetadata: null,
+  }
 }
 
 function topic(name: string, topicId: string, ...partitions: number[]) {

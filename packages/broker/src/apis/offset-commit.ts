@@ -2,6 +2,8 @@
 // throttle time, v6 the leader epoch (KIP-320) and v7 static members (KIP-345). v8 is the first
 // flexible version. v9 adds member epochs and returns GROUP_ID_NOT_FOUND for an unknown group
 // (KIP-848). v10 adds topic ids.
+//
+// The commitTimestamp of v1 is ignored, so that a client's wrong clock cannot expire an offset.
 
 import {
   KafkaError,
@@ -17,7 +19,7 @@ type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'hasCaughtUp'>
 
 export const offsetCommit = handler({
   schema: OffsetCommit,
-  versions: [2, 10],
+  versions: [1, 10],
   async handle(
     { groups, metadata, hasCaughtUp }: Needs,
     { apiVersion, signal },

@@ -26,6 +26,7 @@ import type { RequestMeter, RequestTimes } from '../metrics/request-meter.ts'
 import { SaslSession } from '../security/authentication/sasl-session.ts'
 import type { Principal } from '../security/principal.ts'
 import type { ListenerKind } from './listener-kind.ts'
+import { ReportedRefusal } from './reported-refusal.ts'
 import type { RequestClaim, RequestMemory } from './request-memory.ts'
 import type { RequestTurns } from './request-turns.ts'
 import type { ResponseMemory } from './response-memory.ts'
@@ -438,7 +439,8 @@ export class Connection {
       },
       (error: unknown) => {
         this.#finished(frame, owner)
-        this.close(error instanceof Error ? error.message : 'unknown failure')
+        const level = error instanceof ReportedRefusal ? 'debug' : 'info'
+        this.close(error instanceof Error ? error.message : 'unknown failure', level)
         this.#pauseOrResume()
       },
     )

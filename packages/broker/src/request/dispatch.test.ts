@@ -13,6 +13,7 @@ import {
   encodeRequest,
   encodeResponse,
   errorCodes,
+  Fetch,
   Heartbeat,
   KafkaError,
   type RequestOf,
@@ -170,6 +171,51 @@ test.each([
   await expect(dispatch.answer(client, frame)).rejects.toThrow(DecodeError)
   expect(onBug).not.toHaveBeenCalled()
   expect(onPeerMessage).not.toHaveBeenCalled()
+})
+
+function refusing() {
+  const [clock, warn] = [new TestClock(), vi.fn()]
+  const oldFetch = handler({ schema: Fetch, versions: [4, 18], handle: vi.fn(), refuse: vi.fn() })
+  const handlers = [oldFetch, heartbeat(() => heartbeatAnswer), createTopics, peersOnly]
+  const { dispatch } = dispatching(handlers, { clock, log: { ...silentLogger, warn } })
+  const send = async (key: number, version: number, clientId = 'billing', from = client) => {
+    const frame = concatBytes(encodeRequest(ApiVersions, 0, 1, clientId, noSoftware)).slice(4)
+    new DataView(frame.buffer).setInt16(0, key)
+    new DataView(frame.buffer).setInt16(2, version)
+    // The last byte ends the header of a flexible version.
+    const answer = dispatch.answer(from, Uint8Array.of(...frame, 0))
+    await expect(answer).rejects.toThrow('is not supported')
+  }
+  return { clock, warn, send }
+}
+
+const noSoftware = {} as RequestOf<typeof ApiVersions>
+
+test.each([
+  [Fetch, 3, /^.*Fetch version 3 is not .* 4 to 18, and does not convert .*upgrade the client/],
+  [CreateTopics, 1, /CreateTopics version 1 is not supported.* 2 to 7; upgrade the client/],
+  [Heartbeat, 5, /Heartbeat version 5 is not supported.* 0 to 4; lower the client's/],
+  [AllocateProducerIds, 0, /does not serve this API to clients/],
+])('a refused request is logged with its client and a remedy (%#)', async (api, version, text) => {
+  const { warn, send } = refusing()
+  await send(api.key, version)
+  const fields = { clientId: 'billing', remote: 'there', api: api.name, apiVersion: version }
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringMatching(text), fields)
+})
+
+test('each client and API gets one warning an hour, and all together get 100', async () => {
+  const { clock, warn, send } = refusing()
+  for (const version of [3, 3, 2]) await send(Fetch.key, version)
+  await send(9_999, 0)
+  await send(Fetch.key, 3, 'broker', peer)
+  expect(warn).toHaveBeenCalledTimes(1)
+  await send(Heartbeat.key, 5)
+  expect(warn).toHaveBeenCalledTimes(2)
+  for (let i = 0; i < 150; i++) await send(Fetch.key, 3, `client-${i}`)
+  expect(warn).toHaveBeenCalledTimes(100)
+  clock.advance(3_600_000)
+  await send(Fetch.key, 3)
+  expect(warn).toHaveBeenCalledTimes(101)
 })
 
 test('treats inter-broker APIs as unsupported on client connections', async () => {

@@ -6,7 +6,6 @@ import type { Clock, Logger } from '@klamm/base/env'
 import {
   type ApiSchema,
   ApiVersions,
-  DecodeError,
   decodeRequest,
   decodeResponse,
   type ErrorName,
@@ -41,6 +40,7 @@ import { InterceptedRequest } from './intercepted-request.ts'
 import type { Interceptor } from './interception.ts'
 import type { PendingMetadata } from './pending-metadata.ts'
 import { maxMatchedClientIdLength, type SubjectLookup } from './request-subjects.ts'
+import { UnsupportedRequests } from './unsupported-requests.ts'
 import type { VersionLimit } from './version-limit.ts'
 
 interface Interception {
@@ -104,10 +104,12 @@ export class Dispatch<Services> {
   readonly #options: DispatchOptions<Services>
   readonly #byKey = new Map<number, Handler<Services>>()
   readonly #failures: RequestFailures
+  readonly #unsupportedRequests: UnsupportedRequests
 
   constructor(options: DispatchOptions<Services>) {
     this.#options = options
     this.#failures = new RequestFailures(options.clock, options.log)
+    this.#unsupportedRequests = new UnsupportedRequests(options.clock, options.log)
     for (const handler of options.handlers) this.#byKey.set(handler.schema.key, handler)
   }
 
@@ -483,15 +485,14 @@ export class Dispatch<Services> {
    * versions, so that the client can retry (KIP-511). Any other unsupported request closes the
    * connection.
    */
-  #unsupported({ listener }: Connection, header: RequestHeader): ResponseChunks {
+  #unsupported(connection: Connection, header: RequestHeader): ResponseChunks {
+    const limit = this.#options.versionLimit?.of(connection.listener, header.clientId)
     if (header.apiKey !== ApiVersions.key) {
-      throw new DecodeError(
-        `API key ${header.apiKey} version ${header.apiVersion} is not supported`,
-      )
+      const handler = this.#byKey.get(header.apiKey)
+      throw this.#unsupportedRequests.refuse(connection, header, handler, limit)
     }
     const apiKeys = advertised(this.#options.handlers)
     const response = buildApiVersionsResponse(errorCodes.UNSUPPORTED_VERSION, apiKeys)
-    const limit = this.#options.versionLimit?.of(listener, header.clientId)
     return encodeResponse(
       ApiVersions,
       0,

@@ -166,6 +166,7 @@ test('an offset commit requires permission on the group and on each topic', asyn
     partitionIndex: 0,
     committedOffset: 5,
     committedLeaderEpoch: -1,
+    commitTimestamp: -1,
     committedMetadata: null,
   }
   const request = {

@@ -117,6 +117,7 @@ function configsOf(request: DescribeConfigsRequest, brokerId: number): DescribeC
           name: 'asked',
           value: `${brokerId}`,
           readOnly: true,
+          isDefault: false,
           configSource: 4,
           isSensitive: false,
           synonyms: [{ name: 'asked.default', value: null, source: 5 }],

@@ -154,6 +154,7 @@ export async function setOffsets<O extends ManyOptions>(
               partitionIndex: partition,
               committedOffset: offset,
               committedLeaderEpoch: -1,
+              commitTimestamp: -1,
               committedMetadata: metadata ?? null,
             })),
           },

@@ -207,6 +207,14 @@ test('the return type of a call depends on its failures option', () => {
   expect(give).toBeTypeOf('function')
 })
 
+test('never sends a CreateTopics version that would drop validateOnly', async () => {
+  await using fake = new FakeCluster({ topics: {} })
+  fake.versions(CreateTopics, [0, 0])
+  await using admin = adminOf(fake)
+  const created = admin.createTopics({ topics: [{ topic: 'a' }], validateOnly: true })
+  await expect(fake.settle(created)).rejects.toThrow('this client supports versions 2 to 7')
+})
+
 test('deletes topics by name with older DeleteTopics versions', async () => {
   await using fake = new FakeCluster({ topics: { a: 1, b: 1 } })
   fake.versions(DeleteTopics, [1, 5])

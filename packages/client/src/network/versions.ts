@@ -8,6 +8,22 @@ export interface VersionRange {
   readonly maxVersion: number
 }
 
+/**
+ * The oldest versions that this client sends, where the schema has older ones for the broker's
+ * sake. Those would drop `validateOnly`, a config's source or an ACL's pattern type in silence.
+ */
+const oldestSent: Readonly<Record<string, number>> = {
+  CreateTopics: 2,
+  DescribeConfigs: 1,
+  DescribeAcls: 1,
+  CreateAcls: 1,
+  DeleteAcls: 1,
+}
+
+function versionsSent({ name, versions }: ApiSchema): readonly [number, number] {
+  return [oldestSent[name] ?? versions[0], versions[1]]
+}
+
 export class Versions {
   readonly #ranges: ReadonlyMap<number, VersionRange>
 
@@ -21,7 +37,7 @@ export class Versions {
   highest(schema: ApiSchema, limit = Number.POSITIVE_INFINITY): number {
     const range = this.#ranges.get(schema.key)
     if (range === undefined) return -1
-    const [ourMin, ourMax] = schema.versions
+    const [ourMin, ourMax] = versionsSent(schema)
     const version = Math.min(ourMax, range.maxVersion, limit)
     return version >= Math.max(ourMin, range.minVersion) ? version : -1
   }
@@ -31,7 +47,7 @@ export class Versions {
     const version = this.highest(schema, limit)
     if (version >= 0) return version
     const range = this.#ranges.get(schema.key)
-    const [ourMin, ourMax] = schema.versions
+    const [ourMin, ourMax] = versionsSent(schema)
     const theirs =
       range === undefined
         ? 'no version of this API'

@@ -14,10 +14,11 @@ const filter = {
   operation: 3,
   permissionType: 1,
 }
+const filterV0 = '02 0001 "t" ffff 0001 "*" 03 01'
 const filterV1 = '02 0001 "t" 04 ffff 0001 "*" 03 01'
 const filterV2 = '02 02 "t" 04 00 02 "*" 03 01 00'
 
-requestGoldens(DescribeAcls, filter, { 1: filterV1, 2: filterV2, 3: filterV2 })
+requestGoldens(DescribeAcls, filter, { 0: filterV0, 1: filterV1, 2: filterV2, 3: filterV2 })
 
 const acl = { principal: 'User:a', host: '*', operation: 4, permissionType: 3 }
 const aclV1 = '0006 "User:a" 0001 "*" 04 03'
@@ -32,6 +33,7 @@ responseGoldens(
     resources: [{ resourceType: 2, resourceName: 't', patternType: 4, acls: [acl] }],
   },
   {
+    0: `00000009 0036 0002 "no" 00000001 02 0001 "t" 00000001 ${aclV1}`,
     1: `00000009 0036 0002 "no" 00000001 02 0001 "t" 04 00000001 ${aclV1}`,
     2: `00000009 0036 03 "no" 02 02 02 "t" 04 02 ${aclV2} 00 00`,
     3: `00000009 0036 03 "no" 02 02 02 "t" 04 02 ${aclV2} 00 00`,
@@ -42,6 +44,7 @@ requestGoldens(
   CreateAcls,
   { creations: [{ resourceType: 2, resourceName: 't', resourcePatternType: 3, ...acl }] },
   {
+    0: `00000001 02 0001 "t" ${aclV1}`,
     1: `00000001 02 0001 "t" 03 ${aclV1}`,
     2: `02 02 02 "t" 03 ${aclV2} 00`,
     3: `02 02 02 "t" 03 ${aclV2} 00`,
@@ -57,7 +60,7 @@ responseGoldens(
 requestGoldens(
   DeleteAcls,
   { filters: [filter] },
-  { 1: `00000001 ${filterV1}`, 2: `02 ${filterV2} 00` },
+  { 0: `00000001 ${filterV0}`, 1: `00000001 ${filterV1}`, 2: `02 ${filterV2} 00` },
 )
 
 const matching = { resourceType: 2, resourceName: 't', patternType: 3, ...acl }
@@ -75,6 +78,7 @@ responseGoldens(
     ],
   },
   {
+    0: `00000009 00000001 0000 ffff 00000001 0036 0002 "no" 02 0001 "t" ${aclV1}`,
     1: `00000009 00000001 0000 ffff 00000001 0036 0002 "no" 02 0001 "t" 03 ${aclV1}`,
     2: `00000009 02 0000 00 02 0036 03 "no" 02 02 "t" 03 ${aclV2} 00 00`,
   },

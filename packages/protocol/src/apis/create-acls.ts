@@ -20,14 +20,14 @@ import {
 export const CreateAcls = apiSchema({
   key: 30,
   name: 'CreateAcls',
-  versions: [1, 3],
+  versions: [0, 3],
   flexibleSince: 2,
   request: {
     creations: array({
       resourceType: int8(),
       resourceName: string(),
       /** 3: literal; 4: prefixed. */
-      resourcePatternType: int8({ default: 3 }),
+      resourcePatternType: int8({ since: 1, default: 3 }),
       principal: string(),
       host: string(),
       operation: int8(),

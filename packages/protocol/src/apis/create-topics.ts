@@ -17,6 +17,7 @@ import {
 /**
  * Creates topics, with automatic or manual replica assignment.
  *
+ * v1 adds validateOnly and errorMessage, and v2 throttleTimeMs.
  * v3 throttles after the response is sent (KIP-219), v4 allows -1 for the broker's default number
  * of partitions and replicas (KIP-464), v5 is flexible and returns the new topic's configs
  * (KIP-525), v6 may return THROTTLING_QUOTA_EXCEEDED (KIP-599), v7 adds topicId (KIP-516).
@@ -24,7 +25,7 @@ import {
 export const CreateTopics = apiSchema({
   key: 19,
   name: 'CreateTopics',
-  versions: [2, 7],
+  versions: [0, 7],
   flexibleSince: 5,
   request: {
     topics: array({

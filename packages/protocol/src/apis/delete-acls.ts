@@ -20,13 +20,13 @@ import {
 export const DeleteAcls = apiSchema({
   key: 31,
   name: 'DeleteAcls',
-  versions: [1, 3],
+  versions: [0, 3],
   flexibleSince: 2,
   request: {
     filters: array({
       resourceTypeFilter: int8(),
       resourceNameFilter: nullableString(),
-      patternTypeFilter: int8({ default: 3 }),
+      patternTypeFilter: int8({ since: 1, default: 3 }),
       principalFilter: nullableString(),
       hostFilter: nullableString(),
       operation: int8(),
@@ -45,7 +45,7 @@ export const DeleteAcls = apiSchema({
         errorMessage: nullableString(),
         resourceType: int8(),
         resourceName: string(),
-        patternType: int8({ default: 3 }),
+        patternType: int8({ since: 1, default: 3 }),
         principal: string(),
         host: string(),
         operation: int8(),

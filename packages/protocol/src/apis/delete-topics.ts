@@ -21,7 +21,7 @@ import {
 export const DeleteTopics = apiSchema({
   key: 20,
   name: 'DeleteTopics',
-  versions: [1, 6],
+  versions: [0, 6],
   flexibleSince: 4,
   request: {
     /** Topics by name or id. Replaces topicNames in v6. */

@@ -20,7 +20,7 @@ import {
 export const DescribeAcls = apiSchema({
   key: 29,
   name: 'DescribeAcls',
-  versions: [1, 3],
+  versions: [0, 3],
   flexibleSince: 2,
   request: {
     /** 1 matches any resource type. */
@@ -28,7 +28,7 @@ export const DescribeAcls = apiSchema({
     /** Null matches any resource name. The principal and host filters work the same way. */
     resourceNameFilter: nullableString(),
     /** 1: any pattern type; 2: any pattern that matches the name; 3: literal; 4: prefixed. */
-    patternTypeFilter: int8({ default: 3 }),
+    patternTypeFilter: int8({ since: 1, default: 3 }),
     principalFilter: nullableString(),
     hostFilter: nullableString(),
     /** 1 matches any operation. */
@@ -44,7 +44,7 @@ export const DescribeAcls = apiSchema({
     resources: array({
       resourceType: int8(),
       resourceName: string(),
-      patternType: int8({ default: 3 }),
+      patternType: int8({ since: 1, default: 3 }),
       acls: array({
         principal: string(),
         host: string(),

@@ -11,6 +11,7 @@ requestGoldens(
     includeDocumentation: false,
   },
   {
+    0: '00000001 02 0001 "t" 00000001 0001 "k"',
     1: '00000001 02 0001 "t" 00000001 0001 "k" 01',
     4: '02 02 02 "t" 02 02 "k" 00 01 00 00',
   },
@@ -31,6 +32,7 @@ responseGoldens(
             name: 'k',
             value: 'v',
             readOnly: false,
+            isDefault: true,
             configSource: 5,
             isSensitive: false,
             synonyms: [{ name: 's', value: null, source: 4 }],
@@ -42,6 +44,7 @@ responseGoldens(
     ],
   },
   {
+    0: '00000009 00000001 0000 ffff 02 0001 "t" 00000001 0001 "k" 0001 "v" 00 01 00',
     1: `00000009 00000001 0000 ffff 02 0001 "t"
       00000001 0001 "k" 0001 "v" 00 05 00 00000001 0001 "s" ffff 04`,
     4: `00000009 02 0000 00 02 02 "t"

@@ -22,7 +22,7 @@ import {
 export const DescribeConfigs = apiSchema({
   key: 32,
   name: 'DescribeConfigs',
-  versions: [1, 4],
+  versions: [0, 4],
   flexibleSince: 4,
   request: {
     resources: array({
@@ -48,6 +48,8 @@ export const DescribeConfigs = apiSchema({
         /** Null when unset or sensitive. */
         value: nullableString(),
         readOnly: bool(),
+        /** Replaced by configSource in v1. */
+        isDefault: bool({ until: 0 }),
         /**
          * Where the value comes from. 1: topic config; 2: dynamic broker config; 3: dynamic default
          * broker config; 4: static broker config; 5: default; 6: broker logger config; 7: client

@@ -16,13 +16,14 @@ import {
 /**
  * Describes a broker's log directories and the sizes of their partitions (KIP-113).
  *
+ * v1 throttles after the response is sent (KIP-219).
  * v2 is flexible (KIP-482), v3 adds errorCode, v4 adds the sizes of the volumes (KIP-827), v5 adds
  * isCordoned (KIP-1066).
  */
 export const DescribeLogDirs = apiSchema({
   key: 35,
   name: 'DescribeLogDirs',
-  versions: [1, 5],
+  versions: [0, 5],
   flexibleSince: 2,
   request: {
     /** The topics to describe, or null for all topics. */

@@ -6,6 +6,7 @@ import {
   int16,
   int32,
   int64,
+  int64Clamped,
   type Message,
   nullableString,
   string,
@@ -15,6 +16,7 @@ import {
 /**
  * Commits a group's offsets.
  *
+ * v0 stored offsets in ZooKeeper. v2 replaces commitTimestamp with retentionTimeMs.
  * v3 adds throttleTimeMs, v4 throttles after the response is sent (KIP-219), v5 removes
  * retentionTimeMs (KIP-211), v6 adds committedLeaderEpoch (KIP-320), v7 adds groupInstanceId
  * (KIP-345), v8 is flexible (KIP-482), v9 supports members of consumer groups, which send their
@@ -23,7 +25,7 @@ import {
 export const OffsetCommit = apiSchema({
   key: 8,
   name: 'OffsetCommit',
-  versions: [2, 10],
+  versions: [1, 10],
   flexibleSince: 8,
   request: {
     groupId: string(),
@@ -42,6 +44,8 @@ export const OffsetCommit = apiSchema({
         /** The next offset to consume. */
         committedOffset: int64(),
         committedLeaderEpoch: int32({ since: 6, default: -1 }),
+        /** -1 for the broker's time. */
+        commitTimestamp: int64Clamped({ since: 1, until: 1, default: -1 }),
         /** Arbitrary client metadata stored with the offset. */
         committedMetadata: nullableString(),
       }),

@@ -101,6 +101,7 @@ export class TopicRequests {
       partitionIndex,
       committedOffset,
       committedLeaderEpoch: -1,
+      commitTimestamp: -1,
       committedMetadata: subscriptionOffsetMetadata,
     }))
     const response = await this.#send(brokerId, OffsetCommit, 10, {

@@ -106,6 +106,7 @@ function topicsOf(offsets: readonly TopicOffset[]): CommittedTopic[] {
       partitionIndex: partition,
       committedOffset: offset,
       committedLeaderEpoch: leaderEpoch ?? -1,
+      commitTimestamp: -1,
       committedMetadata: metadata ?? '',
     })),
   }))
