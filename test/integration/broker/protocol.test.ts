@@ -234,7 +234,9 @@ test('returns the offset and metadata committed with each OffsetCommit version',
   }, `the coordinator to know ${name}`)
   for (let version = 1; version <= 10; version++) {
     const noted = { committedOffset: version, committedMetadata: `note ${version}` }
-    const partitions = [{ partitionIndex: 0, committedLeaderEpoch: 0, ...noted }]
+    const partitions = [
+      { partitionIndex: 0, committedLeaderEpoch: 0, commitTimestamp: 0, ...noted },
+    ]
     const { topics } = await coordinator.ask(OffsetCommit, version, {
       groupId: 'notes',
       generationIdOrMemberEpoch: -1,

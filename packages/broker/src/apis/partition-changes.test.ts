@@ -32,7 +32,8 @@ function twoTopics() {
   return { cluster, services: servicesOf(cluster), account: account(cluster.nowMs) }
 }
 
-for (const apiVersion of versionsOf(createTopics)) {
+// Older versions have no throttle time in their responses.
+for (const apiVersion of versionsOf(createTopics).filter(version => version >= 2)) {
   const knows = apiVersion >= 6
   test(`CreateTopics ${apiVersion}: ${knows ? 'rejected' : 'throttled'} over the quota`, async () => {
     const cluster = clusterOf()
@@ -67,7 +68,7 @@ for (const apiVersion of versionsOf(createPartitions)) {
   })
 }
 
-for (const apiVersion of versionsOf(deleteTopics)) {
+for (const apiVersion of versionsOf(deleteTopics).filter(version => version >= 1)) {
   const knows = apiVersion >= 5
   test(`DeleteTopics ${apiVersion}: deleted partitions count against the quota`, async () => {
     const { cluster, services, account } = twoTopics()
