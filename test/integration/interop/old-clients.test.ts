@@ -1,5 +1,5 @@
 // Real clients that work on Kafka 3.9 but not on 4.0, because they send request versions that
-// KIP-896 removed: Shopify/sarama 1.38.1 and segmentio/kafka-go 0.4.47, with their default settings.
+// KIP-896 removed: Shopify/sarama 1.38.1 and segmentio/kafka-go 0.4.47, with default settings.
 
 import { join } from 'node:path'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
