@@ -18,19 +18,32 @@ describe.each([{}, { handlerTimeoutMs: 60_000 }])('with %o, a stop during a batc
   ])('%s', (_, use, offsets) =>
     scene(1, async ({ kafka, send, sleep, committed }) => {
       await send(0, 3)
-      const stop = new AbortController()
-      await kafka.consumer({ ...base, ...own }).run({
-        signal: stop.signal,
+      const consumer = kafka.consumer({ ...base, ...own })
+      const started = Promise.withResolvers<void>()
+      void consumer.run({
         async eachBatch(_batch, context) {
-          stop.abort()
+          started.resolve()
           await sleep(100)
           use(context)
         },
       })
+      await started.promise
+      await consumer.stop()
       expect(await committed()).toEqual(offsets)
     }),
   )
 })
+
+test.each(['consumer', 'pipeline'])('a %s repeats a batch during which its signal aborts', kind =>
+  scene(1, async ({ kafka, send, committed }) => {
+    await send(0, 3)
+    const stop = new AbortController()
+    const reader = kind === 'pipeline' ? kafka.pipeline({ consumer: base }) : kafka.consumer(base)
+    await reader.run({ signal: stop.signal, eachBatch: () => stop.abort() })
+    await reader.close()
+    expect(await committed()).toEqual({})
+  }),
+)
 
 test('an offset beyond the end is read from the oldest message, unless it was sought', () =>
   scene(1, async ({ kafka, send, sleep }) => {

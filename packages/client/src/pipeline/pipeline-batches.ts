@@ -141,7 +141,8 @@ export class BatchProcessor<K, V, OutK, OutV> {
     if (eachMessage === undefined) {
       attempt.count = most
       await eachBatch?.(partOf(batch, from, from + most), output)
-      return
+      // The handler may have left its loop because of this signal, so the transaction must abort.
+      return handlers.signal?.throwIfAborted()
     }
     const endMs = attempt.startMs + Math.min(commitIntervalMs, this.#pace.timeoutMs / 2)
     do {
