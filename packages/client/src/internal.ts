@@ -68,3 +68,4 @@ export {
 } from './queue/setup/subscriptions.ts'
 export type { FailedTry, StepRequest } from './queue/steps/step-host.ts'
 export { runOf } from './queue/working/job-run.ts'
+export { parseText } from './serde/json-syntax.ts'

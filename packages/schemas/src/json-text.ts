@@ -24,6 +24,25 @@ export function parseJson(text: string, maxDepth: number): unknown {
   })
 }
 
+/** The reason of an error of `parseJson`, without the text that `JSON.parse` quotes. */
+export function syntaxProblem(error: unknown): string {
+  const { message } = error as Error
+  return message.endsWith(' is not valid JSON') ? 'it has an unexpected token' : message
+}
+
+/** Whether `parseJson` rounds a number: a decimal with more digits than a double has, or 1e999. */
+export function hasRoundedNumber(text: string): boolean {
+  if (!/[\d.]{19}|\de\+?\d{3}/i.test(text)) return false
+  const significant = (number: string) => number.replace(/[-.]|e.*/gi, '').replace(/^0+|0+$/g, '')
+  return (text.match(stringsAndNumbers) ?? []).some(token => {
+    if (token.startsWith('"') || /^-?\d{1,40}$/.test(token)) return false
+    if (token.length > 400 || !Number.isFinite(Number(token))) return true
+    const given = significant(token)
+    const precision = Math.min(given.length, 100)
+    return precision > 17 && given !== significant(Number(token).toPrecision(precision))
+  })
+}
+
 export function parseSchemaJson(text: string): unknown {
   try {
     return parseJson(text, limits.schemaDepth)

@@ -103,7 +103,7 @@ test.each<[unknown, string, string]>([
 
 test.each<[unknown, string, string]>([
   [decimal, '"1.005"', 'field v: expected a decimal with at most 28 digits before the point and 2'],
-  [decimal, '"1,5"', 'field v: expected a decimal such as "0.00", got "1,5"'],
+  [decimal, '"1,5"', 'field v: expected a decimal such as "0.00", got a string'],
   [decimal, '1.000000000000000001', 'and 2 after it'],
   [decimal, '1e-400', 'and 2 after it'],
   [fixedDecimal, '"1000000"', 'at most 6 digits before'],

@@ -1,7 +1,7 @@
 // The JSON that tools show and that people type: exact, and with the order of every object's keys.
 
 import { InvalidData } from './format.ts'
-import { isObject, parseJson } from './json-text.ts'
+import { isObject, parseJson, syntaxProblem } from './json-text.ts'
 import { limits } from './limits.ts'
 import { isBytes, type Position } from './values.ts'
 
@@ -37,9 +37,7 @@ export function checkedJson(text: string): unknown {
   try {
     return parseJson(text, limits.valueDepth)
   } catch (error) {
-    throw new InvalidData(
-      `The text is not valid JSON: ${(error as Error).message.replace(/\s+/g, ' ')}.`,
-    )
+    throw new InvalidData(`The text is not valid JSON: ${syntaxProblem(error)}.`)
   }
 }
 

@@ -55,7 +55,19 @@ export function entriesOf(value: unknown): [unknown, unknown][] | undefined {
   return tagOf(value) === 'Map' ? [...(value as Map<unknown, unknown>)] : undefined
 }
 
-/** A value as an error message shows it. */
+/** A part of a record as an error message shows it, without its content. */
+export function kindOf(value: unknown): string {
+  if (typeof value === 'string') {
+    return value.isWellFormed() ? 'a string' : 'a string with half of a surrogate pair'
+  }
+  if (typeof value === 'number' && Number.isFinite(value)) {
+    return Number.isInteger(value) ? 'an integer' : 'a fraction'
+  }
+  if (isDate(value) && Number.isNaN(value.getTime())) return 'an invalid Date'
+  return /bigint|boolean|symbol/.test(typeof value) ? `a ${typeof value}` : shown(value)
+}
+
+/** A part of a schema as an error message shows it. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(shortened(value))
   if (Array.isArray(value)) return 'an array'
@@ -107,7 +119,7 @@ export class Position {
     return this.error(
       value === undefined
         ? `it is missing; expected ${what}`
-        : `expected ${what}, got ${shown(value)}`,
+        : `expected ${what}, got ${kindOf(value)}`,
     )
   }
 }

@@ -5,8 +5,9 @@ import { present } from '@klamm/base'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { mustBe } from '../option-checks.ts'
 import { textOf } from '../queue/payloads/records.ts'
-import { parseJson, warnOfRounding } from '../serde/foreign-json.ts'
+import { parseJson, withExactNumbers } from '../serde/foreign-json.ts'
 import { json } from '../serde/json.ts'
+import { lossIn } from '../serde/json-losses.ts'
 import { needsPlainJson } from '../serde/plain-json.ts'
 import type { Serde, SerdeContext } from '../serde/serde.ts'
 import { outputOf, validateParsed } from '../serde/validation.ts'
@@ -104,9 +105,9 @@ const textKey: unique symbol = Symbol.for('klamm.exactText')
 /** Data with long numbers keeps its text for the handler, which knows the schema. */
 export const jsonData: Serde<unknown> = {
   serialize: jsonOf,
-  deserialize(bytes, context) {
-    const [value, text] = bytes.length === 0 ? [] : parseJson(bytes, context)
-    if (text && typeof value === 'number') warnOfRounding(context.topic, value, text)
+  deserialize(bytes) {
+    const [value, text] = bytes.length === 0 ? [] : parseJson(bytes)
+    if (text && typeof value === 'number') return withExactNumbers(value, text)
     return withExactText(value, text)
   },
 }
@@ -120,16 +121,18 @@ export function exactTextOf(data: unknown): string | undefined {
   return Object(data)[textKey]
 }
 
-/** Output without a schema is JSON, unless that would lose a Set, a Map or a bigint. */
+/** Output without a schema is JSON, unless that would lose something, such as a Set or NaN. */
 export function outputSerdeOver(inner: Serde<unknown> = json()): Serde<unknown> {
   return { ...serdeOf(inner), serialize: (value, to) => inner.serialize(outputForm(value), to) }
 }
 
 export function outputForm(value: unknown, keepsAllTypes = false): unknown {
   try {
-    return keepsAllTypes || needsPlainJson(value) ? toStored(value, false, 'all') : value
+    return keepsAllTypes || needsPlainJson(value) || lossIn(value)
+      ? toStored(value, false, 'all')
+      : value
   } catch {
-    // JSON accepts more, such as functions, and reports the rest.
+    // The serde reports what it cannot write.
     return value
   }
 }

@@ -4,6 +4,7 @@
 import { Buffer } from 'node:buffer'
 import { KafkaError } from '../errors.ts'
 import { maxPayloadBytes } from '../queue/common/limits.ts'
+import { parseText } from '../serde/json-syntax.ts'
 
 /** Holds `[type, ...path]` for each value to restore, inner ones first. */
 export const typesKey = 'klamm.types'
@@ -90,7 +91,7 @@ function reservedIn(value: unknown): string | undefined {
 
 /** The stored form of a `storedText`. */
 export function parseStored(text: string): unknown {
-  return text === '' ? undefined : JSON.parse(text)
+  return text === '' ? undefined : parseText(text)
 }
 
 /** A new copy of the value of a `storedText`. */
@@ -132,7 +133,12 @@ function restoredInPlace({ [typesKey]: types, ...members }: Members): unknown {
     const json = memberOf(parent, key)
     // An operator may have edited the data.
     if (json === undefined || (json === null) !== (type === 'undefined')) continue
-    Object.defineProperty(parent, key, { value: restore(json as never) })
+    try {
+      Object.defineProperty(parent, key, { value: restore(json as never) })
+    } catch {
+      // The original error quotes the value.
+      throw new TypeError(`${path.join('.') || 'the value'} is not a valid ${type}`)
+    }
   }
   return root.value
 }

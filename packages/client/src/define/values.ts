@@ -5,13 +5,14 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { KafkaError } from '../errors.ts'
 import { mustBe } from '../option-checks.ts'
 import { hasCode } from '../queue/errors/errors.ts'
-import { warnOfRounding, withExactNumbers } from '../serde/foreign-json.ts'
+import { withExactNumbers } from '../serde/foreign-json.ts'
 import {
   issuesText,
   tryValidating,
   type Validation,
   validateParsed,
   whenValidated,
+  withoutValues,
 } from '../serde/validation.ts'
 import { addedPaths, at, type Path, type Trials, withDefaults } from './computed-defaults.ts'
 import { fromStored, fromText, parseStored, storedText, toStored } from './stored-values.ts'
@@ -97,14 +98,16 @@ export class Values {
   /** For foreign JSON, before `read`. Returns a promise if the schema is asynchronous. */
   withExactNumbers(value: unknown, text: string): unknown {
     const validate = validateParsed.bind(undefined, this.schema)
-    if (this.validates) return withExactNumbers(this.subject, [value, text], this.#given, validate)
-    warnOfRounding(this.subject, value, text)
-    return value
+    try {
+      return withExactNumbers(value, text, this.validates ? validate : undefined)
+    } catch (error) {
+      throw this.#invalid((error as Error).message)
+    }
   }
 
   outputOf(result: Validation): unknown {
     if (result.issues === undefined) return result.value
-    throw this.#invalid(issuesText(result.issues), result.issues)
+    throw this.#invalid(issuesText(result.issues), withoutValues(result.issues))
   }
 
   /** Validates what `trials` yields, at once unless the schema is asynchronous. */

@@ -3,10 +3,7 @@
 import type { CompressionName } from '@klamm/protocol'
 import type { Acks } from './accumulator/batch.ts'
 
-/**
- * A key or value for a producer without a serializer. Bytes are copied only when the record is
- * added to a batch, so they must not be modified until the `send` settles.
- */
+/** A key or value for a producer without a serializer. Bytes are copied before `send` returns. */
 export type RawData = string | Uint8Array
 
 /**

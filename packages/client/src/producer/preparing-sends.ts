@@ -3,6 +3,7 @@
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { maxUnpreparedSends } from '../limits.ts'
+import { snapshot } from '../serde/owned.ts'
 import { allPrepared, type Preparing, prepareSerializer } from '../serde/prepare.ts'
 import { WaitingWrites } from '../serde/waiting-writes.ts'
 import type { Flushes } from './flushes.ts'
@@ -30,7 +31,7 @@ export class PreparingSends<K, V> {
     this.#flushes = flushes
   }
 
-  /** Calls `start` with a copy of the entries, which the caller may reuse meanwhile. */
+  /** Calls `start` with the entries as they are now: the caller may reuse them meanwhile. */
   async run<T>(
     given: Entries<K, V>,
     signal: AbortSignal | undefined,
@@ -45,13 +46,16 @@ export class PreparingSends<K, V> {
       const message = `${maxUnpreparedSends} sends are waiting for a serializer to be prepared`
       throw new KafkaError('ERR_BUFFER_FULL', message)
     }
-    const entries = given.map(({ topic, messages }) => ({ topic, messages: [...messages] }))
+    let entries = given
     const generation = this.#flushes.begun()
     try {
       return await this.waiting.run({
         topics: entries.map(({ topic }) => topic),
         signal,
         prepare: () => allPrepared(entries.flatMap(entry => this.#prepare(entry))),
+        hold: () => {
+          entries = given.map(({ topic, messages }) => ({ topic, messages: snapshot(messages) }))
+        },
         start: () => start(entries),
       })
     } finally {

@@ -271,7 +271,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
         const topicMessages = [{ topic: record.topic, messages: record.messages }]
         return this.#sendBatch({ ...settingsIn(record), topicMessages }, options)
       }
-      const call = this.#prepare(record.topic, record.messages, record)
+      const call = this.#prepare(record.topic, record.messages, record, true)
       return this.#start([call], call, options.signal)
     } catch (error) {
       return Promise.reject(error)
@@ -295,7 +295,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     calledAtMs: number | undefined,
   ): Promise<RecordMetadata[]> {
     const calls = batch.topicMessages.map(({ topic, messages }) => {
-      return this.#prepare(topic, messages, batch, calledAtMs)
+      return this.#prepare(topic, messages, batch, batch.topicMessages.length === 1, calledAtMs)
     })
     const results = await Promise.allSettled(calls.map(call => this.#start(calls, call, signal)))
     const stored: RecordMetadata[] = []
@@ -310,6 +310,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     topic: string,
     messages: readonly ProducerMessage<K, V>[],
     settings: SendSettings,
+    isOnlyCall: boolean,
     calledAtMs?: number,
   ): SendCall {
     // The others come from the same code, and checking each would slow down large sends.
@@ -319,6 +320,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     return this.#calls.make(topic, messages, settings, {
       nowMs: calledAtMs ?? clock.monotonicMs(),
       wallMs: clock.wallMs(),
+      isOnlyCall,
       onOver: this.#onOver,
       explain: this.#core.problem.explain,
     })
@@ -362,6 +364,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
         one.end(new KafkaError('ERR_BUFFER_FULL', message, { topic: one.topic, retriable: true }))
       }
     } else if (!call.isOver) this.#intake.submit(call)
+    call.keepBytes()
     return call.promise
   }
 

@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer'
 import type { RecordHeader } from '@klamm/protocol'
 import { KafkaError } from '../errors.ts'
 import { serialized } from '../serde/apply.ts'
+import { loneSurrogate, returnsNewBytes, utf8Of } from '../serde/owned.ts'
 import type { SerdeContext, Serializer } from '../serde/serde.ts'
 import type { HeaderValue, ProducerHeaders, RawData } from './messages.ts'
 
@@ -12,25 +13,31 @@ const maxOverheadBytes = 5 + 1 + 8 + 5 + 5 + 5 + 5
 const maxHeaderOverheadBytes = 5 + 5
 
 /**
- * Converts a key or value to bytes, or to null if it is absent. Throws ERR_SERIALIZATION or
+ * Converts a key or value to bytes, or to null if it is absent. Bytes may still belong to the caller
+ * or the serializer, and `onBorrowed` then returns the ones to use. Throws ERR_SERIALIZATION or
  * ERR_INVALID_ARGUMENT.
  */
 export function fieldBytes<T>(
   value: T | null | undefined,
   serializer: Serializer<T> | undefined,
   context: SerdeContext,
+  onBorrowed: (bytes: Uint8Array, isScratch: boolean) => Uint8Array,
 ): Uint8Array | null {
   if (value === null || value === undefined) return null
   const data = serializer === undefined ? value : serialized(serializer, value, context)
-  if (typeof data === 'string') return Buffer.from(data)
-  if (data instanceof Uint8Array) return data
+  const encoded = typeof data === 'string' ? utf8Of(data) : undefined
+  if (encoded !== undefined) return encoded
+  if (data instanceof Uint8Array) {
+    if (serializer !== undefined && returnsNewBytes(serializer)) return data
+    return onBorrowed(data, data !== value)
+  }
   const { topic, field } = context
-  throw new KafkaError(
-    'ERR_SERIALIZATION',
-    `the ${field} of a record for ${topic} is ${kindOf(data)}: ` +
-      `the producer needs a ${field} serializer to send it`,
-    { topic },
-  )
+  const problem =
+    typeof data === 'string'
+      ? loneSurrogate
+      : `${kindOf(data)}: the producer needs a ${field} serializer to send it`
+  const message = `the ${field} of a record for ${topic} is ${problem}`
+  throw new KafkaError('ERR_SERIALIZATION', message, { topic })
 }
 
 /** Converts headers to a list; undefined if there are none. Throws ERR_INVALID_ARGUMENT. */
@@ -75,14 +82,20 @@ function addHeader(
   topic: string,
 ): void {
   if (value === undefined) return
-  if (typeof key !== 'string') {
-    throw new KafkaError('ERR_INVALID_ARGUMENT', `header names for ${topic} must be strings`, {
-      topic,
-    })
+  if (typeof key !== 'string' || !key.isWellFormed()) {
+    throw new KafkaError(
+      'ERR_INVALID_ARGUMENT',
+      `header names for ${topic} must be well-formed strings`,
+      {
+        topic,
+      },
+    )
   }
-  if (value === null || value instanceof Uint8Array) list.push({ key, value })
-  else if (typeof value === 'string') list.push({ key, value: Buffer.from(value) })
-  else {
+  if (value === null) list.push({ key, value })
+  // Headers are small, so they are copied at once.
+  else if (value instanceof Uint8Array || (typeof value === 'string' && value.isWellFormed())) {
+    list.push({ key, value: Buffer.from(value) })
+  } else {
     const problem = `the header ${key} of a record for ${topic} is ${kindOf(value)}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', `${problem}; it must be a string or bytes`, {
       topic,
@@ -95,5 +108,6 @@ function isIterable(headers: ProducerHeaders): headers is Iterable<readonly [str
 }
 
 function kindOf(value: unknown): string {
+  if (typeof value === 'string') return loneSurrogate
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`
 }

@@ -1,7 +1,8 @@
 // Validates and serializes the messages of a `send` into a `SendCall`, before any of them is sent.
 
+import { Buffer } from 'node:buffer'
 import { KafkaError } from '../errors.ts'
-import type { SerdeContext } from '../serde/serde.ts'
+import type { SerdeContext, Serializer } from '../serde/serde.ts'
 import { isSerialized, type ProducerMessage, type SendSettings } from './messages.ts'
 import type { ProducerOptions } from './producer-options.ts'
 import { fieldBytes, headerList } from './record-bytes.ts'
@@ -12,7 +13,15 @@ export interface CallMoment extends Pick<CallFrame, 'explain'> {
   /** The current time on the monotonic clock. */
   readonly nowMs: number
   readonly wallMs: number
+  /** False if other calls are serialized before this one is submitted. */
+  readonly isOnlyCall: boolean
   readonly onOver: (call: SendCall) => void
+}
+
+interface Field<T> {
+  readonly serializer: Serializer<T> | undefined
+  readonly context: SerdeContext
+  readonly onBorrowed: (bytes: Uint8Array, isScratch: boolean) => Uint8Array
 }
 
 export class SendCallFactory<K, V> {
@@ -29,7 +38,7 @@ export class SendCallFactory<K, V> {
     topic: string,
     messages: readonly ProducerMessage<K, V>[],
     given: SendSettings,
-    { nowMs, wallMs, onOver, explain }: CallMoment,
+    { nowMs, wallMs, isOnlyCall, onOver, explain }: CallMoment,
   ): SendCall {
     if (typeof topic !== 'string' || topic === '') {
       throw invalid('topic must be a non-empty string', '')
@@ -54,22 +63,36 @@ export class SendCallFactory<K, V> {
       },
       onOver,
     )
-    const keyContext: SerdeContext = { topic, field: 'key' }
-    const valueContext: SerdeContext = { topic, field: 'value' }
-    const serializers = isSerialized in given ? {} : this.#serializers
+    // The client's own callers pass bytes that nobody else has.
+    const isOwned = isSerialized in given
+    const serializers = isOwned ? {} : this.#serializers
+    // A serializer may overwrite its bytes in its next call. Any others can go straight to a batch.
+    const isOnlyRecord = isOnlyCall && messages.length === 1
+    const key: Field<K> = {
+      serializer: serializers.key,
+      context: { topic, field: 'key' },
+      onBorrowed(bytes, isScratch) {
+        if (isScratch) return Buffer.from(bytes)
+        call.borrowsKeys = !isOwned
+        return bytes
+      },
+    }
+    const value: Field<V> = {
+      serializer: serializers.value,
+      context: { topic, field: 'value' },
+      onBorrowed(bytes, isScratch) {
+        if (isScratch && !isOnlyRecord) return Buffer.from(bytes)
+        call.borrowsValues = !isOwned
+        return bytes
+      },
+    }
     for (const message of messages as readonly ProducerMessage<K, V>[]) {
-      this.#add(call, message, serializers, keyContext, valueContext)
+      this.#add(call, message, key, value)
     }
     return call
   }
 
-  #add(
-    call: SendCall,
-    message: ProducerMessage<K, V>,
-    serializers: Pick<ProducerOptions<K, V>, 'key' | 'value'>,
-    keyContext: SerdeContext,
-    valueContext: SerdeContext,
-  ): void {
+  #add(call: SendCall, message: ProducerMessage<K, V>, keys: Field<K>, values: Field<V>): void {
     const { topic } = call
     if (typeof message !== 'object' || message === null) {
       throw invalid(`a message for ${topic} must be an object`, topic)
@@ -89,8 +112,8 @@ export class SendCallFactory<K, V> {
         topic,
       )
     }
-    const key = fieldBytes(message.key, serializers.key, keyContext)
-    const value = fieldBytes(message.value, serializers.value, valueContext)
+    const key = fieldBytes(message.key, keys.serializer, keys.context, keys.onBorrowed)
+    const value = fieldBytes(message.value, values.serializer, values.context, values.onBorrowed)
     const before = call.bytes
     call.add(key, value, partition ?? -1, headerList(message.headers, topic), timestamp)
     const { maxBufferedBytes } = this.#options

@@ -44,6 +44,9 @@ export class SendCall implements CallFrame {
   readonly explain: CallFrame['explain']
   readonly keys: (Uint8Array | null)[] = []
   readonly values: (Uint8Array | null)[] = []
+  /** Whether some of the `keys` or `values` still belong to the caller or its serializer. */
+  borrowsKeys = false
+  borrowsValues = false
   /** Headers by record index; sparse, because most records have none. */
   headers: (readonly RecordHeader[])[] | undefined
   timestamps: number[] | undefined
@@ -126,6 +129,16 @@ export class SendCall implements CallFrame {
     }
     this.bytes += this.maxBytesOf(index)
     this.#open += 1
+  }
+
+  /** Copies the borrowed bytes that are not in a batch yet. Call before `send` returns. */
+  keepBytes(): void {
+    if (this.#isOver) return
+    for (let index = this.next; index < this.count; index++) {
+      const [key, value] = [this.keys[index], this.values[index]]
+      if (this.borrowsKeys && key) this.keys[index] = Buffer.from(key)
+      if (this.borrowsValues && value) this.values[index] = Buffer.from(value)
+    }
   }
 
   /** Adds each header to every record that does not already have a header with that name. */

@@ -6,6 +6,7 @@ import { invalid } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
 import { checkInteger, checkOneOf, checkOptions, formatValue } from '../option-checks.ts'
 import { Producer } from '../producer/producer.ts'
+import { snapshot } from '../serde/owned.ts'
 import type { Serde } from '../serde/serde.ts'
 import { WaitingWrites } from '../serde/waiting-writes.ts'
 import type { StoreHost } from './adding/store-host.ts'
@@ -733,19 +734,26 @@ export class Queue<
     const jobs: readonly BulkJob<ReadData>[] = written(given)
     return this[sendLimit](limit => {
       if (this.#unprepared === undefined) return this.#addNow(limit.sending(jobs), options)
-      const copy = [...jobs]
+      let copy = jobs
       return this.#write(
         options.signal,
         async () => await this.#addNow(limit.sending(copy), options),
+        () => {
+          copy = snapshot(jobs)
+        },
       )
     }, options)
   }
 
   /** Starts a call that serializes job data, after the earlier ones. */
-  #write<T>(signal: AbortSignal | undefined, start: () => Promise<T>): Promise<T> {
+  #write<T>(
+    signal: AbortSignal | undefined,
+    start: () => Promise<T>,
+    hold = (): void => {},
+  ): Promise<T> {
     if (this.#unprepared === undefined || this.#context.core.scope.signal.aborted) return start()
     const prepare = this.#parts.data.prepareEncoding
-    return this.#unprepared.run({ topics: [this.topic], signal, prepare, start })
+    return this.#unprepared.run({ topics: [this.topic], signal, prepare, hold, start })
   }
 
   #addNow(jobs: readonly BulkJob<ReadData>[], options: AddOptions): Promise<JobReceipt[]> {

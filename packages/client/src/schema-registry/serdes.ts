@@ -4,6 +4,7 @@ import { type Codec, InvalidSchema } from '@klamm/schemas'
 import { invalid } from '../errors.ts'
 import { checkOptions } from '../option-checks.ts'
 import { messageOf } from '../serde/apply.ts'
+import { returningNewBytes } from '../serde/owned.ts'
 import type { Serde, SerdeContext } from '../serde/serde.ts'
 import { SchemaRegistryError } from './errors.ts'
 import { maxCachedSubjects } from './limits.ts'
@@ -99,6 +100,10 @@ interface SubjectState {
 }
 
 class SchemaSerde<T> implements Serde<T> {
+  static {
+    returningNewBytes(SchemaSerde.prototype.serialize)
+  }
+
   readonly #type: SchemaType
   readonly #cache: SchemaCache
   readonly #options: ProtobufSerdeOptions

@@ -2,6 +2,7 @@
 // topic and the record field.
 
 import { KafkaError } from '../errors.ts'
+import { withoutText } from './json-syntax.ts'
 import type { Deserializer, SerdeContext, Serializer } from './serde.ts'
 
 /**
@@ -37,7 +38,8 @@ export function deserialized<T>(
 ): T {
   try {
     return deserializer.deserialize(bytes, context)
-  } catch (cause) {
+  } catch (error) {
+    const cause = withoutText(error)
     throw serializationError(context, `cannot be deserialized: ${messageOf(cause)}`, cause)
   }
 }

@@ -5,45 +5,59 @@ import { json } from './json.ts'
 
 const id = 1524831183200260091n
 const price = '0.1234567890123456789012'
-let topics = 0
+/** Another language's integer with the digits that JavaScript prints for 2 ** 60. */
+const lookalike = 1152921504606847000n
+const context = { topic: 'shapes', field: 'value' } as const
+
+function read(schema: z.ZodType | undefined, text: unknown): unknown {
+  return (schema ? json(schema) : json()).deserialize(Buffer.from(`${text}`, 'latin1'), context)
+}
 
 test.for([
-  ['a coerced bigint', z.coerce.bigint(), id, id, 0],
-  ['a bigint', z.bigint(), -id, -id, 0],
-  ['a coerced string', z.coerce.string(), id, `${id}`, 0],
-  ['a decimal', z.coerce.string(), price, price, 0],
-  ['a number', z.number(), id, Number(id), 1],
-  ['a coerced number', z.coerce.number(), id, Number(id), 1],
-  ['a transformed number', z.number().transform(String), id, `${Number(id)}`, 1],
-  ['no schema', undefined, id, Number(id), 1],
-  ["JavaScript's own numbers", undefined, `[${2 ** 60},${1 / 3e4}]`, [2 ** 60, 1 / 3e4], 0],
-  ['digits in a string', z.string(), `"\\": ${id}"`, `": ${id}`, 0],
-  ['an ignored field', z.object({}), `{"a":${id}}`, {}, 0],
-  [
-    'a renamed field',
-    z.tuple([z.any()]).transform(([a]) => ({ a })),
-    `[${id}]`,
-    { a: Number(id) },
-    1,
-  ],
+  ['a coerced bigint', z.coerce.bigint(), id, id],
+  ['a bigint', z.bigint(), -id, -id],
+  ['a coerced string', z.coerce.string(), id, `${id}`],
+  ['a decimal', z.coerce.string(), price, price],
+  ['a coerced number, as asked', z.coerce.number(), id, Number(id)],
+  ['no schema', undefined, '{"id":9007199254740993}', { id: 9007199254740993n }],
+  ["JavaScript's own numbers", undefined, `[${2 ** 60},${1 / 3e4}]`, [2 ** 60, 1 / 3e4]],
+  ['all digits of a double', undefined, (0.1).toFixed(25), 0.1],
+  ['digits in a string', z.string(), `"\\": ${id}"`, `": ${id}`],
+  ['an ignored field', z.object({}), `{"a":${id},"b":${price}}`, {}],
+  ['a renamed field', z.tuple([z.any()]).transform(([a]) => ({ a })), `[${id}]`, { a: id }],
   [
     'mixed fields',
     z.tuple([z.bigint(), z.coerce.bigint(), z.unknown()]),
     `[${id},${id}, ${id}]`,
-    [id, id, Number(id)],
-    1,
+    [id, id, id],
   ],
-  ['Latin-1', undefined, '"é"', '\ufffd', 1],
-] as const)('a value is exact, or warned of once: %s', ([, schema, text, value, warnings]) => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-  const context = { topic: `t${topics++}`, field: 'value' } as const
-  const read = () =>
-    (schema ? json(schema) : json()).deserialize(Buffer.from(`${text}`, 'latin1'), context)
-  expect([read(), read()]).toEqual([value, value])
-  expect(warn).toHaveBeenCalledTimes(warnings)
+  [
+    'digits that may be a double',
+    z.tuple([z.bigint(), z.coerce.bigint(), z.number(), z.unknown()]),
+    `[${Array(4).fill(lookalike)}]`,
+    [lookalike, lookalike, 2 ** 60, 2 ** 60],
+  ],
+] as const)('a value is exact: %s', ([, schema, text, value]) => {
+  expect(read(schema, text)).toEqual(value)
 })
 
-const context = { topic: 'shapes', field: 'value' } as const
+test.for([
+  [z.number(), id, 'expected number, received bigint'],
+  [z.number().transform(String), id, 'expected number, received bigint'],
+  [z.number(), price, 'expected number, received string'],
+  [undefined, `{"a":[${price}]}`, 'a.0 has more digits than a number holds'],
+  [undefined, '"é"', 'not UTF-8'],
+  [undefined, `${'['.repeat(600)}${id}${']'.repeat(600)}`, 'nested more than 500'],
+] as const)('a value that would change is an error: case %#', ([schema, text, problem]) => {
+  expect(() => read(schema, text)).toThrow(problem)
+})
+
+test('a program can pass on what it has read', () => {
+  const text = `{"id":${id},"#bigint":"#bigint1"}`
+  expect(json().serialize(read(undefined, text), context)).toBe(text)
+  expect(() => json().serialize([lookalike], context)).toThrow('would arrive as a number')
+})
+
 const inArrays = (text: string): string => `${'['.repeat(59)}${text}${']'.repeat(59)}`
 
 test('a long number that the schema ignores causes no further validation', () => {
@@ -52,25 +66,4 @@ test('a long number that the schema ignores causes no further validation', () =>
   const { deserialize } = json(z.object({ items: items.optional() }).refine(check))
   deserialize(Buffer.from(`{"items":[{"n":1.5,"id":${id}}],"x":${inArrays(price)}}`), context)
   expect(check).toHaveBeenCalledOnce()
-})
-
-test('a schema that is known gives the same output as one that is only tried', () => {
-  using _warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
-  const leaves = [z.any(), z.number(), z.bigint(), z.coerce.string(), z.number().catch(0)]
-  const wrappers: ((leaf: z.ZodType) => z.ZodType)[] = [
-    a => z.object({ a: a.optional() }),
-    a => z.object({ a }).transform(({ a }) => `${a}`),
-    a => z.object({ a: z.union([z.null(), z.lazy(() => a)]) }),
-    a => z.object({}).catchall(a),
-    a =>
-      z.preprocess(value => ({ ...Object(value), b: `${Object(value).a}` }), z.looseObject({ a })),
-    a => z.looseObject({}).pipe(z.object({ a })),
-  ]
-  for (const schema of wrappers.flatMap(wrap => leaves.map(wrap))) {
-    const unknown = { '~standard': { ...schema['~standard'], vendor: 'other' } }
-    const bytes = Buffer.from(`{"a":${id}}`)
-    expect(json(schema).deserialize(bytes, context)).toEqual(
-      json(unknown).deserialize(bytes, context),
-    )
-  }
 })

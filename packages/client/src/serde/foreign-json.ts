@@ -2,9 +2,7 @@
 // replaces bytes that are not UTF-8. Time and memory are proportional to the text.
 
 import { Buffer, isUtf8 } from 'node:buffer'
-import { hasWarned, warnOnce } from '../warn-once.ts'
-import { isObject, maxDepth, useOfNumbers } from './number-uses.ts'
-import type { SerdeContext } from './serde.ts'
+import { parseText } from './json-syntax.ts'
 import {
   pathOf,
   tryValidating,
@@ -23,116 +21,105 @@ interface Place {
   readonly digits: string
 }
 
-type NumberTest = (value: number) => boolean
+/** Bounds the recursion in a value that has long numbers. */
+const maxDepth = 500
 
-const code = 'KLAMM_JSON_CHANGE'
-const is64Bit = (digits: string) => /^-?\d{1,20}$/.test(digits) && BigInt(digits) < 2n ** 64n
+/** The limit bounds the time that `BigInt` takes. */
+const integer = /^-?\d{1,4096}$/
 const manyDigits = new RegExp('[\\d.]'.repeat(16))
 const mayBeLong = /(?:^|[\s:,[])-?(?:\d{16}|(?!0\.0)[\d.]{20})/
-/** A long decimal has many digits on one side of its point, or before a negative exponent. */
-const manyDecimals = /[.-](?:\d{9}(?<=\.\d{9})|(?<=\d{10}\.|\d{18}[eE]-))/
-const isUnsafe: NumberTest = value => Math.abs(value) > Number.MAX_SAFE_INTEGER
-const warn = (key: string, more: string) => warnOnce(code, `${key}: ${more}`, key)
-const roundingIn = (topic: string | undefined): string => `a number in ${topic} has changed`
 
 /** Also returns the text, if a number in it may have been rounded. */
-export function parseJson(bytes: Uint8Array, context?: SerdeContext): [unknown, string?] {
-  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8')
+export function parseJson(bytes: Uint8Array): [unknown, string?] {
   if (bytes[0] === 0) throw new SyntaxError("not valid JSON; it may need a schema registry's serde")
-  const value: unknown = JSON.parse(text)
-  if (text.includes('\ufffd') && !isUtf8(bytes))
-    warn(`a record of ${context?.topic} is not UTF-8`, 'characters are lost; use another serde')
+  const text = strictText(bytes)
+  const value = parseText(text)
   // The first test is much faster, because it has no quantifier.
   return manyDigits.test(text) && mayBeLong.test(text) ? [value, text] : [value]
 }
 
-/** For a reader that gets the value as it was parsed. */
-export function warnOfRounding(topic: string | undefined, value: unknown, text: string): void {
-  if (!hasWarned(code, roundingIn(topic))) warnOfPlaces(topic, placesIn(value, text), new Set())
+/** Throws if the bytes are not UTF-8. */
+export function strictText(bytes: Uint8Array): string {
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8')
+  if (!text.includes('\ufffd') || isUtf8(bytes)) return text
+  throw new TypeError('it is not UTF-8; read it as bytes, or with a deserializer for its encoding')
 }
 
 /**
- * Returns `value` with the exact numbers, except where the schema rejects them or its output has a
- * number: a reader that expects one must not get a bigint. Asynchronous if `validate` is.
+ * Puts the exact numbers into `value`, where a double has changed them: an integer as a bigint, and
+ * a decimal as a string, which the schema may reject. Without a schema, such a decimal is an error.
+ * Asynchronous if `validate` is.
  */
-export function withExactNumbers(
-  topic: string | undefined,
-  [value, text]: readonly [value: unknown, text: string],
-  schema: unknown,
-  validate: Validate,
-): unknown {
-  const isRounded = mayBeRounded(text)
-  const asParsed = (): unknown => {
-    warnOfRounding(topic, value, text)
-    return value
-  }
-  const use = useOfNumbers(schema, value, isRounded, text.length)
-  if (use !== 'converted') return use === 'ignored' ? value : asParsed()
-  const result = tryValidating(() => validate(JSON.parse(text)))
-  return whenValidated(result, first =>
-    !first.issues && keepsAll(value, first.value, isRounded, 0)
-      ? asParsed()
-      : byTrials(topic, [value, text], first, validate),
-  )
-}
-
-function keepsAll(input: unknown, output: unknown, isRounded: NumberTest, depth: number): boolean {
-  if (!isObject(input)) return typeof input !== 'number' || input === output || !isRounded(input)
-  const keeps = (key: string | number): boolean =>
-    keepsAll(input[key], isObject(output) ? output[key] : undefined, isRounded, depth + 1)
-  if (depth >= maxDepth) return true
-  return Array.isArray(input) ? input.every((_, i) => keeps(i)) : Object.keys(input).every(keeps)
-}
-
-/** `first` is what the schema makes of the rounded numbers. */
-function byTrials(
-  topic: string | undefined,
-  [value, text]: readonly [value: unknown, text: string],
-  first: Validation,
-  validate: Validate,
-): unknown {
+export function withExactNumbers(value: unknown, text: string, validate?: Validate): unknown {
   const places = placesIn(value, text)
   const numbers = places.filter(({ digits }) => digits !== '')
-  const withExact = (exact: Iterable<Place>): unknown => {
-    const root = [JSON.parse(text)]
-    const parts = partsAt(places, root)
-    for (const { parent, key, digits } of exact) {
-      const number = /^-?\d{1,4096}$/.test(digits) ? BigInt(digits) : digits
-      Reflect.set(parts[parent] ?? root, key, number)
-    }
-    return root[0]
+  const changed = numbers.filter(({ digits }) => isChanged(digits))
+  const decimal = changed.find(({ digits }) => !integer.test(digits))
+  if (decimal !== undefined && validate === undefined) {
+    const path: string[] = []
+    for (let at = decimal; at.parent >= 0; at = places[at.parent] as Place) path.unshift(at.key)
+    const advice = 'read it with a schema, such as z.coerce.string() or z.coerce.number()'
+    throw new RangeError(`${path.join('.') || 'it'} has more digits than a number holds; ${advice}`)
   }
-  // Each gets a new copy, because a schema may change its input.
-  const attempt = (exact: Place[]): ReturnType<Validate> =>
-    tryValidating(() => validate(withExact(exact)))
-  const needed = numbers.filter(isNamedBy(first, places)).filter(({ digits }) => is64Bit(digits))
-  return whenValidated(needed.length > 0 ? attempt(needed) : first, second => {
-    if (second.issues) return value
-    const [output, rounded] = [partsAt(places, [second.value]), contentsOf(second.value)]
-    const wanted = numbers.filter(
-      ({ index, digits }) =>
-        /bigint|string/.test(typeof output[index]) || !rounded.has(Number(digits)),
-    )
-    const exact = new Set(needed)
-    const isKnown = wanted.every(each => exact.has(each))
-    return whenValidated(isKnown ? second : attempt(wanted), third => {
-      const isRejected = isNamedBy(third, places)
-      for (const each of wanted) if (!isRejected(each)) exact.add(each)
-      warnOfPlaces(topic, places, exact)
-      return exact.size === 0 ? value : withExact(exact)
+  const unsure = numbers.filter(({ digits }) => integer.test(digits) && !isChanged(digits))
+  if (validate === undefined || unsure.length === 0) return withExact(value, places, changed)
+  // Each trial gets a new copy, because a schema may change its input.
+  const attempt = (more: Place[]): ReturnType<Validate> =>
+    tryValidating(() => validate(withExact(JSON.parse(text), places, [...changed, ...more])))
+  const finish = (more: Place[]): unknown => withExact(value, places, [...changed, ...more])
+  return byTrials(places, unsure, attempt, finish)
+}
+
+/**
+ * JavaScript's own large numbers are not changed: they print as they were written. But another
+ * language's integer can have the same digits, so they become bigints where the schema wants that.
+ */
+function byTrials(
+  places: readonly Place[],
+  unsure: readonly Place[],
+  attempt: (exact: Place[]) => ReturnType<Validate>,
+  finish: (exact: Place[]) => unknown,
+): unknown {
+  return whenValidated(attempt([]), first => {
+    const needed = unsure.filter(isNamedBy(first, places))
+    return whenValidated(needed.length > 0 ? attempt(needed) : first, second => {
+      if (second.issues) return finish([])
+      const [output, rounded] = [partsAt(places, [second.value]), contentsOf(second.value)]
+      const exact = new Set(needed)
+      const wanted = unsure.filter(
+        each =>
+          !exact.has(each) &&
+          (/bigint|string/.test(typeof output[each.index]) || !rounded.has(Number(each.digits))),
+      )
+      if (wanted.length === 0) return finish(needed)
+      return whenValidated(attempt([...needed, ...wanted]), third => {
+        const isRejected = isNamedBy(third, places)
+        return finish([...needed, ...wanted.filter(each => !isRejected(each))])
+      })
     })
   })
 }
 
-function mayBeRounded(text: string): NumberTest {
-  if (!manyDecimals.test(text)) return isUnsafe
-  const decimals = new Set(
-    text
-      .match(/[\d.]{18,}(?:e[-+]?\d+)?/gi)
-      ?.filter(isLong)
-      .map(Number),
-  )
-  return value => isUnsafe(value) || decimals.has(Math.abs(value))
+/** Changes `value`. */
+function withExact(value: unknown, places: readonly Place[], exact: readonly Place[]): unknown {
+  const root = [value]
+  const parts = partsAt(places, root)
+  for (const { parent, key, digits } of exact) {
+    Reflect.set(parts[parent] ?? root, key, integer.test(digits) ? BigInt(digits) : digits)
+  }
+  return root[0]
+}
+
+/** Whether the nearest double prints differently. C's `%.20f` writes the digits of a double. */
+export function isChanged(digits: string): boolean {
+  if (/^-?\d+$/.test(digits)) return `${Number(digits)}` !== digits
+  const significant = (text: string): string => text.replace(/[-.]|e.*/gi, '').replace(/^0+/, '')
+  const given = significant(digits)
+  return given !== significant(Number(digits).toPrecision(Math.min(given.length, 100)))
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null
 }
 
 function isLong(digits: string): boolean {
@@ -151,7 +138,9 @@ function placesIn(value: unknown, text: string): Place[] {
       const [rounded, exact, index] = [Object(own)[key], Object(copy)[key], places.length]
       if (typeof rounded === 'number' && typeof exact === 'string')
         places.push({ index, parent, key, digits: exact })
-      else if (isObject(exact) && depth < maxDepth) {
+      else if (isObject(exact)) {
+        if (depth >= maxDepth)
+          throw new RangeError(`it is nested more than ${maxDepth} levels deep`)
         places.push({ index, parent, key, digits: '' })
         visit(rounded, exact, index, depth + 1)
         if (places.length === index + 1) places.pop()
@@ -160,18 +149,6 @@ function placesIn(value: unknown, text: string): Place[] {
   }
   if (quoted.length > text.length) visit([value], [JSON.parse(quoted)], -1, 0)
   return places
-}
-
-/** JavaScript's own large numbers arrive as they were written. */
-function warnOfPlaces(topic: string | undefined, places: Place[], exact: Set<Place>): void {
-  const first = places.find(
-    each => each.digits !== '' && !exact.has(each) && `${Number(each.digits)}` !== each.digits,
-  )
-  if (first === undefined) return
-  const pathTo = (place?: Place): string[] =>
-    place ? [...pathTo(places[place.parent]), place.key] : []
-  const change = `${pathTo(first).slice(1).join('.') || 'it'} has ${first.digits.length} digits`
-  warn(roundingIn(topic), `${change}, and is rounded; make the schema expect a bigint there`)
 }
 
 /** Whether an issue is about the place, or about one around it. */

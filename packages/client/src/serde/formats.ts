@@ -1,9 +1,11 @@
 // Serdes that need no schema: strings, raw bytes, and numbers in the formats of Java's serializers.
 
 import { Buffer } from 'node:buffer'
+import { strictText } from './foreign-json.ts'
+import { returningNewBytes } from './owned.ts'
 import type { Serde } from './serde.ts'
 
-/** UTF-8 strings. Invalid bytes are decoded as replacement characters. */
+/** UTF-8 strings. Bytes that are not UTF-8 are an error. */
 export function string(): Serde<string> {
   return text
 }
@@ -33,7 +35,7 @@ const text: Serde<string> = {
     if (typeof value === 'string') return value
     throw new TypeError(`expected a string, got ${nameOf(value)}`)
   },
-  deserialize: value => viewOf(value).toString('utf8'),
+  deserialize: strictText,
 }
 
 const raw: Serde<Uint8Array> = {
@@ -47,7 +49,7 @@ const raw: Serde<Uint8Array> = {
 const integer32: Serde<number> = {
   serialize(value) {
     if (!Number.isInteger(value) || value !== (value | 0)) {
-      throw new RangeError(`expected a 32-bit integer, got ${nameOf(value)}`)
+      throw new RangeError(`expected a 32-bit integer, got ${nameOf(value, 'a larger one')}`)
     }
     const buffer = Buffer.allocUnsafe(4)
     buffer.writeInt32BE(value)
@@ -59,7 +61,7 @@ const integer32: Serde<number> = {
 const integer64: Serde<number> = {
   serialize(value) {
     if (!Number.isSafeInteger(value)) {
-      throw new RangeError(`expected an integer below 2^53, got ${nameOf(value)}`)
+      throw new RangeError(`expected an integer below 2^53, got ${nameOf(value, 'a larger one')}`)
     }
     const buffer = Buffer.allocUnsafe(8)
     buffer.writeBigInt64BE(BigInt(value))
@@ -82,6 +84,8 @@ const double: Serde<number> = {
   deserialize: value => sized(value, 8).readDoubleBE(),
 }
 
+for (const { serialize } of [integer32, integer64, double]) returningNewBytes(serialize)
+
 function sized(bytes: Uint8Array, byteLength: number): Buffer {
   if (bytes.length === byteLength) return viewOf(bytes)
   throw new RangeError(`expected ${byteLength} bytes, got ${bytes.length}`)
@@ -91,6 +95,8 @@ function viewOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
-function nameOf(value: unknown): string {
-  return typeof value === 'number' ? String(value) : typeof value
+/** An error never shows the value. */
+function nameOf(value: unknown, integer = 'number'): string {
+  if (typeof value !== 'number') return typeof value
+  return Number.isInteger(value) ? integer : 'a number that is no integer'
 }

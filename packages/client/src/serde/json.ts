@@ -1,81 +1,87 @@
 // The JSON serde, optionally typed and validated by any Standard Schema library, such as zod,
 // valibot or arktype.
 
+import { Buffer } from 'node:buffer'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { parseJson, warnOfRounding, withExactNumbers } from './foreign-json.ts'
+import { isChanged, parseJson, withExactNumbers } from './foreign-json.ts'
+import { hasJsonForm, lossIn, refuseLosses } from './json-losses.ts'
 import { needsPlainJson, plainJson, validatePlainJson } from './plain-json.ts'
 import type { Serde, SerdeContext } from './serde.ts'
 import { outputOf, type Validate, validateParsed } from './validation.ts'
 
-/** Where reading a topic's value back can only cause a warning, it is done this many times. */
+/**
+ * A value that differs from JSON only by `toJSON`, as with a Date, is read back until this many
+ * have passed. Nothing is lost in such a value, and a schema that cannot read it says so.
+ */
 const checkedValues = 100
 
-/** JSON without validation: `T` is not checked at run time. */
+/**
+ * JSON without validation: `T` is not checked at run time. A Date arrives as a string, and an
+ * integer that a number would change as a bigint. What JSON would lose is an error, such as NaN, a
+ * Set or a Map.
+ */
 export function json<T>(): Serde<T>
 /**
  * A JSON serde that validates values against `schema` when producing and when consuming. Producers
  * send the value unchanged. Consumers receive the value with the schema's defaults and transforms
  * applied. Asynchronous schemas are not supported. A Date arrives as a Date where the schema
- * requires one, and so do a bigint, Set, Map, URL or bytes in a topic. Another change by JSON
- * causes an error or a warning.
+ * requires one, and so do a bigint, Set, Map, URL or bytes in a topic. What JSON would lose is an
+ * error.
  */
 export function json<S extends StandardSchemaV1>(
   schema: S,
 ): Serde<StandardSchemaV1.InferInput<S>, StandardSchemaV1.InferOutput<S>>
 export function json(schema?: StandardSchemaV1): Serde<unknown> {
-  if (schema === undefined) return { serialize: stringify, deserialize: parse }
-  let hasWarned = false
-  let checked = 0
+  if (schema === undefined) return { serialize: strictly, deserialize: parse }
+  let passed = 0
   return {
     serialize(value, context) {
       const output = outputOf(schema['~standard'].validate(value))
       if (value === undefined || isJson(value)) return stringify(value, context)
-      const isUnchecked = !isOfQueue(context) && ++checked > checkedValues && !needsPlainJson(value)
-      if (isUnchecked) return stringify(value, context)
-      const write = isOfQueue(context) ? forQueue : forTopic
-      const { text, change } = write(schema, value, output, context)
-      if (change !== undefined && !hasWarned) {
-        hasWarned = true
-        process.emitWarning(`a ${context?.field} for ${context?.topic}: ${change}`, {
-          code: 'KLAMM_JSON_CHANGE',
-        })
-      }
+      const isTrusted = passed >= checkedValues && !needsPlainJson(value) && !lossIn(value)
+      if (isTrusted) return stringify(value, context)
+      const text = isOfQueue(context) ? stringify(value, context) : plainJson(value)
+      checkReadBack(schema, text, output, context)
+      passed += 1
       return text
     },
     deserialize(bytes, context) {
       const validate = isOfQueue(context) ? validateParsed : validatePlainJson
-      const value = parse(bytes, context, schema, each => validate(schema, each))
+      const value = parse(bytes, context, each => validate(schema, each))
       return outputOf(validate(schema, value))
     },
   }
 }
 
-/** `output` is what the schema makes of `value`. `change` describes what a reader gets instead. */
-type Write = (
+/**
+ * For what a handler or a step returns. That is often incidental, such as a library's response, and
+ * an error would come after the work is done. So it is stored as `JSON.stringify` writes it.
+ */
+export const incidentalJson: Serde<unknown> = { serialize: stringify, deserialize: parse }
+
+/** Throws unless a reader gets `output`, which is what the schema makes of the value. */
+function checkReadBack(
   schema: StandardSchemaV1,
-  value: unknown,
+  text: string,
   output: unknown,
   context: SerdeContext,
-) => { readonly text: string; readonly change?: string | undefined }
-
-const forQueue: Write = (schema, value, output, context) => {
-  const text = stringify(value, context)
-  return { text, change: changeOf(schema, text, output, isEmptied(value)) }
-}
-
-/** Departs from `JSON.stringify` only if a reader with this schema then gets the same types. */
-const forTopic: Write = (schema, value, output, context) => {
-  let change: string
+): void {
+  const validate: Validate = each =>
+    (isOfQueue(context) ? validateParsed : validatePlainJson)(schema, each)
+  const advice = isOfQueue(context)
+    ? 'use a JSON value there, or defineQueue, which also stores Sets, Maps and URLs'
+    : 'use a JSON value there, or require a Date, bigint, Set, Map or URL in the schema'
+  let read: unknown
   try {
-    const text = plainJson(value)
-    const path = changedPath(output, outputOf(validatePlainJson(schema, JSON.parse(text))))
-    if (path === undefined) return { text }
-    change = `JSON changes the type of ${path.join('.') || 'the value'}`
+    read = outputOf(validate(parse(Buffer.from(text), context, validate)))
   } catch (cause) {
-    change = `after JSON, the schema rejects it (${(cause as Error).message})`
+    throw new TypeError(
+      `after JSON, the schema rejects it (${(cause as Error).message}); ${advice}`,
+    )
   }
-  const advice = 'use a JSON value there, or require a Date, bigint, Set, Map or URL in the schema'
-  return { text: stringify(value, context), change: `${change}; ${advice}` }
+  const path = changedPath(output, read)
+  if (path === undefined) return
+  throw new TypeError(`JSON changes the type of ${path.join('.') || 'the value'}; ${advice}`)
 }
 
 /** Global, because the serde may come from another copy of this package than the queue. */
@@ -97,45 +103,21 @@ function isJson(value: unknown, depth = 0): boolean {
   const isPlain = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype
   // The limit leaves a cycle to JSON.stringify, whose error names it.
   if (!isPlain || 'toJSON' in value || depth > 100) return false
-  return Object.values(value).every(member => isJson(member, depth + 1))
-}
-
-/** Describes how a reader's value differs from `output`. Throws if no reader could use it. */
-function changeOf(
-  schema: StandardSchemaV1,
-  text: string,
-  output: unknown,
-  isLost: boolean,
-): string | undefined {
-  const advice = 'use a JSON value there, or defineQueue, which also stores Sets, Maps and URLs'
-  try {
-    const path = changedPath(output, outputOf(validateParsed(schema, JSON.parse(text))))
-    return path && `JSON changes the type of ${path.join('.') || 'the value'}; ${advice}`
-  } catch (cause) {
-    const problem = `after JSON, the schema rejects it (${(cause as Error).message}); ${advice}`
-    if (isLost) throw new TypeError(problem)
-    // A worker with another schema can read it.
-    return problem
-  }
+  if (Array.isArray(value)) return value.findIndex(member => !isJson(member, depth + 1)) < 0
+  return Object.values(value).every(member => member === undefined || isJson(member, depth + 1))
 }
 
 function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-/** Whether JSON drops the contents of some part, as it does of a Set. */
-function isEmptied(value: unknown): boolean {
-  if (typeof value === 'number') return !Number.isFinite(value)
-  if (typeof value !== 'object' || value === null || 'toJSON' in value) return false
-  const members = Object.values(value)
-  return members.length === 0
-    ? !['Object', 'Array'].includes(tagOf(value))
-    : members.some(isEmptied)
-}
-
 function changedPath(written: unknown, read: unknown): string[] | undefined {
   if (typeof written === 'bigint' && typeof read !== 'bigint') return []
+  if (written !== null && read === null) return []
+  if (typeof written === 'function' && read === undefined) return []
   if (typeof written !== 'object' || written === null) return undefined
+  // As without a schema, a Date under `z.unknown()` arrives as a string.
+  if (hasJsonForm(written) && !ArrayBuffer.isView(written)) return undefined
   if (tagOf(written) !== tagOf(read)) return []
   if (written instanceof Set || written instanceof Map) {
     return changedPath([...written], [...(read as Iterable<unknown>)])
@@ -149,24 +131,45 @@ function changedPath(written: unknown, read: unknown): string[] | undefined {
   return undefined
 }
 
+function strictly(value: unknown, context: SerdeContext): string {
+  const text = stringify(value, context)
+  if (value !== undefined) refuseLosses(value)
+  return text
+}
+
 /** In a queue, undefined has no bytes, as with the default format. */
 function stringify(value: unknown, context: SerdeContext): string {
   if (value === undefined && isOfQueue(context)) return ''
-  const text = JSON.stringify(value)
+  let text: string | undefined
+  try {
+    text = JSON.stringify(value)
+  } catch {
+    // This throws the same error, unless a bigint was the cause.
+    text = withBigints(value)
+  }
   // JSON.stringify returns undefined for a function, a symbol or undefined.
   if (text === undefined) throw new TypeError(`${typeof value} cannot be represented as JSON`)
   return text
 }
 
-function parse(
-  bytes: Uint8Array,
-  context: SerdeContext,
-  schema?: StandardSchemaV1,
-  validate?: Validate,
-): unknown {
+/** Writes the bigints that a reader gets back as such, so that a program can pass them on. */
+function withBigints(value: unknown): string {
+  const plain = plainJson(value)
+  let mark = '#bigint'
+  while (plain.includes(mark)) mark += mark
+  const marked = JSON.stringify(value, (key, member: unknown) => {
+    if (typeof member !== 'bigint') return member
+    if (isChanged(`${member}`)) return `${mark}${member}`
+    const advice = 'convert it, or use json(schema) or defineQueue'
+    throw new TypeError(
+      `${key || 'the value'} is a BigInt that would arrive as a number; ${advice}`,
+    )
+  })
+  return marked.replace(new RegExp(`"${mark}(-?\\d+)"`, 'g'), '$1')
+}
+
+function parse(bytes: Uint8Array, context: SerdeContext, validate?: Validate): unknown {
   if (bytes.length === 0 && isOfQueue(context)) return undefined
-  const [value, text] = parseJson(bytes, context)
-  if (text && validate) return withExactNumbers(context?.topic, [value, text], schema, validate)
-  if (text) warnOfRounding(context?.topic, value, text)
-  return value
+  const [value, text] = parseJson(bytes)
+  return text ? withExactNumbers(value, text, validate) : value
 }

@@ -1,7 +1,7 @@
 // Tests `json(schema)` on a topic with the values that JSON lacks.
 
 import { Buffer } from 'node:buffer'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { json } from './json.ts'
 
@@ -46,15 +46,39 @@ test.each<[string, z.ZodType, unknown]>([
 
 test('a record whose contents were lost, or that is malformed, stays an error', () => {
   expect(() => read(z.set(z.string()), '{}')).toThrow('expected set')
-  expect(() => read(z.bigint(), '18446744073709551617')).toThrow('expected bigint')
+  expect(() => read(z.bigint(), '1.5')).toThrow('expected bigint')
   expect(() => read(z.object({ a: z.string().optional() }), time)).toThrow('expected object')
   expect(() => read(z.object({ at: z.date(), n: z.number() }), `{"at":${time}}`)).toThrow(/^n: /)
 })
 
-test('a value that cannot arrive is sent as before, with one warning', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+const losses = [
+  new Set([1]),
+  new Map([[1, 2]]),
+  /a/,
+  new Error('x'),
+  Number.NaN,
+  -Infinity,
+  [undefined],
+  new Array(1),
+  () => {},
+  new Date(Number.NaN),
+  Buffer.of(1),
+  Promise.resolve(),
+  1n,
+]
+
+test.for(losses.map(a => ({ a })))('a value that cannot arrive is not sent: $a', value => {
   const serde = json(z.object({ a: z.unknown() }))
-  for (const a of [new Set([1]), /a/]) expect(serde.serialize({ a }, context)).toBe('{"a":{}}')
-  expect(warn.mock.calls).toMatchObject([[expect.stringContaining('the type of a;'), {}]])
-  expect(() => serde.serialize({ a: 1n }, context)).toThrow('BigInt')
+  for (let i = 0; i < 200; i++) serde.serialize({ a: at }, context)
+  expect(() => serde.serialize(value, context)).toThrow(/the type of a[;.]/)
+  expect(() => json().serialize(value, context)).toThrow(/^a[ :.]/)
+})
+
+test('a Date, an instance and a missing property are ordinary', () => {
+  class Point {
+    readonly x = 1
+    readonly move = (): void => {}
+  }
+  const value = { at, point: new Point(), none: undefined, half: '\ud800' }
+  expect(json().serialize(value, context)).toBe(JSON.stringify(value))
 })

@@ -1,7 +1,9 @@
 // Tests serializer round trips, their errors for invalid data, and the types inferred from a
 // schema.
 
+import { inspect } from 'node:util'
 import { toHex } from '@klamm/base'
+import * as v from 'valibot'
 import { expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
 import { deserialized, serialized } from './apply.ts'
@@ -46,10 +48,10 @@ test('values survive a round trip', () => {
 
 test('an error names the field, the topic and the reason', () => {
   const refusals: readonly (readonly [() => unknown, string])[] = [
-    [() => serialized(string(), 5 as unknown as string, value), 'expected a string, got 5'],
+    [() => serialized(string(), 5 as unknown as string, value), 'expected a string, got number'],
     [() => serialized(bytes(), 'x' as unknown as Uint8Array, value), 'got string'],
-    [() => serialized(int32(), 2 ** 31, value), 'got 2147483648'],
-    [() => serialized(int32(), 0.5, value), 'got 0.5'],
+    [() => serialized(int32(), 2 ** 31, value), 'got a larger one'],
+    [() => serialized(int32(), 0.5, value), 'got a number that is no integer'],
     [() => serialized(int64(), 2 ** 53, value), 'below 2^53'],
     [() => serialized(float64(), '1' as unknown as number, value), 'expected a number'],
     [
@@ -58,6 +60,7 @@ test('an error names the field, the topic and the reason', () => {
     ],
     [() => serialized(json<unknown>(), 1n, value), 'BigInt'],
     [() => deserialized(json(), Uint8Array.of(0x7b), value), 'JSON'],
+    [() => deserialized(string(), Uint8Array.of(0xe9), value), 'not UTF-8'],
     [() => deserialized(int32(), Uint8Array.of(1), value), 'expected 4 bytes, got 1'],
     [() => deserialized(int64(), new Uint8Array(8).fill(0x7f), value), 'outside the safe range'],
   ]
@@ -108,3 +111,32 @@ test('rejects an asynchronous schema', () => {
   const serde = json(z.string().refine(async () => true))
   expect(() => serialized(serde, 'a', value)).toThrow('the schema must validate synchronously')
 })
+
+test.for([
+  ['{"password":hunter2}', 12],
+  ['{"hunter2" 1}', 11],
+  ['["hunter2",]', 11],
+  ['["hunter2\\x"]', 9],
+  ['{"a":[1,{}],"hunter2":"', 23],
+  ['"hunter2" 1', 10],
+] as const)('the error for %s has only the position', ([text, position]) => {
+  expect(errorOf(json(), text)).toContain(`at position ${position}\n`)
+  expect(errorOf(json(), text)).not.toContain('hunter2')
+})
+
+test("neither a schema's error nor that of JSON.parse in a user's serde quotes the value", () => {
+  const schema = v.object({ a: v.number(), b: v.picklist(['x']), c: v.pipe(v.string(), v.email()) })
+  const rejection = errorOf(json(schema), '{"a":"hunter2","b":"hunter2","c":"hunter2"}')
+  expect(rejection).toContain('a: Invalid type: Expected number but received a string')
+  const own = { deserialize: (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes)) }
+  expect(rejection + errorOf(own, '{"a":hunter2}')).not.toContain('hunter2')
+})
+
+/** As a logger prints it, with its causes. */
+function errorOf(serde: Pick<Serde<never, unknown>, 'deserialize'>, text: string): string {
+  try {
+    return `no error: ${deserialized(serde, encoded(text), value)}`
+  } catch (error) {
+    return inspect(error, { depth: 10 })
+  }
+}

@@ -10,7 +10,8 @@ export interface SerdeContext {
 /** Turns a key or a value into bytes. */
 export interface Serializer<T> {
   /**
-   * Returns bytes, or a string to send as UTF-8 (cheaper than encoding it here). If it throws,
+   * Returns bytes, or a string to send as UTF-8 (cheaper than encoding it here). It may reuse a
+   * buffer for the bytes. If it throws,
    * nothing is sent and the send fails with ERR_SERIALIZATION, with the thrown error as `cause`.
    */
   serialize(value: T, context: SerdeContext): Uint8Array | string

@@ -51,9 +51,33 @@ const maxListedIssues = 100
 export function issuesText(issues: readonly StandardSchemaV1.Issue[]): string {
   const texts = issues
     .slice(0, maxListedIssues)
-    .map(issue => [pathOf(issue).join('.'), issue.message].filter(Boolean).join(': '))
+    .map(issue => [pathOf(issue).join('.'), messageOf(issue)].filter(Boolean).join(': '))
   if (issues.length > texts.length) texts.push(`and ${issues.length - texts.length} more`)
   return texts.join('; ')
+}
+
+/** The issues of Valibot and ArkType hold the value, which a logger would print. */
+export function withoutValues(issues: readonly StandardSchemaV1.Issue[]): StandardSchemaV1.Issue[] {
+  return Array.from(issues, issue => {
+    const hasValue = 'input' in issue || 'data' in issue || messageOf(issue) !== issue.message
+    return hasValue ? { message: messageOf(issue), path: pathOf(issue) } : issue
+  })
+}
+
+/** Puts the value's type in place of the value, which Valibot, ArkType and Zod 3 quote. */
+function messageOf(issue: StandardSchemaV1.Issue): string {
+  const { code, received, data, input = data, message } = Object(issue)
+  const value: unknown = /^invalid_(?:enum_value|literal)$/.test(code) ? received : input
+  if (!/^(?:string|number|bigint)$/.test(typeof value) || typeof message !== 'string')
+    return message
+  const other = typeof value === 'string' ? JSON.stringify(value) : `${value}`
+  let text = message
+  for (const form of [`"${value}"`, `'${value}'`, other]) {
+    for (const verb of ['received', 'was']) {
+      text = text.replaceAll(`${verb} ${form}`, `${verb} a ${typeof value}`)
+    }
+  }
+  return text
 }
 
 /**

@@ -10,6 +10,8 @@ export interface Write<T> {
   readonly topics: readonly string[]
   readonly signal: AbortSignal | undefined
   prepare(): Preparing
+  /** Called at once if the write has to wait, to copy what the caller may change meanwhile. */
+  hold?(): void
   /** Serializes and submits the records, both synchronously. */
   start(): Promise<T>
 }
@@ -40,6 +42,7 @@ export class WaitingWrites {
     const earlier = topics.flatMap(topic => this.#tails.get(topic) ?? [])
     const first = earlier.length === 0 ? write.prepare() : undefined
     if (earlier.length === 0 && first === undefined) return write.start()
+    write.hold?.()
     const { promise, resolve, reject } = Promise.withResolvers<T>()
     const deadlineMs = this.#core.env.clock.monotonicMs() + this.#timeoutMs
     const abandoned = this.#abandoned.signal

@@ -1,6 +1,7 @@
 // Reads a value from Avro's binary encoding, in the shape of the reader's schema. No length or
 // count in the payload is trusted.
 
+import { isUtf8 } from 'node:buffer'
 import { exactInteger } from '../json-text.ts'
 import { maxValues } from '../limits.ts'
 import { emptyMap, type MapForm, Position, setEntry, setField } from '../values.ts'
@@ -170,7 +171,9 @@ class Decoder {
 
   #string(): string {
     const start = this.#take(Number(this.#long()))
-    return this.#buffer.toString('utf8', start, this.#offset)
+    const text = this.#buffer.toString('utf8', start, this.#offset)
+    if (!text.includes('\ufffd') || isUtf8(this.#buffer.subarray(start, this.#offset))) return text
+    throw this.#at.error('it is not UTF-8')
   }
 
   #long(): number | bigint {

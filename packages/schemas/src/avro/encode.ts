@@ -1,6 +1,6 @@
 // Writes a value in Avro's binary encoding.
 
-import { entriesOf, fieldOf, hasFields, isBytes, isDate, Position, shown } from '../values.ts'
+import { entriesOf, fieldOf, hasFields, isBytes, isDate, kindOf, Position } from '../values.ts'
 import { defaultOf } from './defaults.ts'
 import { type AvroType, branchName, described, type RecordType, type UnionType } from './types.ts'
 import { layoutOf, shapeOf } from './unions.ts'
@@ -50,6 +50,7 @@ class Encoder {
       case 'float':
       case 'double':
         if (typeof value !== 'number') return false
+        if (type.kind === 'float' && overflowsFloat(value)) return false
         this.#reserve(8)
         this.#length =
           type.kind === 'float'
@@ -91,8 +92,8 @@ class Encoder {
     if (entries === undefined) return false
     if (entries.length > 0) this.#long(entries.length)
     for (const [key, each] of entries) {
-      if (typeof key !== 'string') throw this.#at.error(`the key ${shown(key)} is not a string`)
-      this.#string(key)
+      if (typeof key !== 'string' || !this.#string(key))
+        throw this.#at.error(`a key is ${kindOf(key)}`)
       this.#member(key, items, each)
     }
     return this.#long(0)
@@ -140,7 +141,8 @@ class Encoder {
     return true
   }
 
-  #string(text: string): true {
+  #string(text: string): boolean {
+    if (!text.isWellFormed()) return false
     const size = Buffer.byteLength(text)
     this.#long(size)
     this.#reserve(size)
@@ -163,6 +165,10 @@ class Encoder {
   }
 }
 
+function overflowsFloat(value: number): boolean {
+  return Number.isFinite(value) && !Number.isFinite(Math.fround(value))
+}
+
 function fits(value: unknown, bits: 32 | 64): value is number | bigint {
   if (typeof value === 'bigint') return BigInt.asIntN(bits, value) === value
   if (typeof value !== 'number') return false
@@ -175,6 +181,8 @@ function expectation(type: AvroType): string {
       return 'an int (a 32-bit integer)'
     case 'long':
       return 'a long (a safe integer, or a bigint of 64 bits)'
+    case 'float':
+      return 'a float (a number up to 3.4e38)'
     case 'bytes':
       return 'bytes (a Uint8Array)'
     case 'fixed':

@@ -10,7 +10,7 @@ import {
   LongNumber,
   unknownField,
 } from '../typed-json.ts'
-import { fieldOf, Position, shown } from '../values.ts'
+import { fieldOf, Position } from '../values.ts'
 import { decimalBytes, decimalText, parseDecimal, rescaled, unscaledOf } from './decimals.ts'
 import { type Decimal, type Logical, logicalOf } from './logical.ts'
 import { exampleTime, parseTime, timeText } from './times.ts'
@@ -174,7 +174,7 @@ function logicalValue(
     throw at.expected(`a ${logical.name} such as "${exampleTime(logical)}"`, json)
   }
   if (BigInt.asIntN(bits, value) === value) return exactInteger(value)
-  throw at.error(`${shown(json)} is outside the range of a ${logical.name}`)
+  throw at.error(`it is outside the range of a ${logical.name}`)
 }
 
 function decimalValue(type: AvroType, logical: Decimal, typed: unknown, at: Position): Uint8Array {

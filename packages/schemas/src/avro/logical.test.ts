@@ -59,7 +59,12 @@ test.each<[unknown, unknown, unknown, unknown]>([
 })
 
 test.each<[unknown, unknown, unknown, string]>([
-  [decimal(4, 2), decimal(4, 1), Buffer.of(125), "1.25, which the reader's decimal(4, 1) cannot"],
+  [
+    decimal(4, 2),
+    decimal(4, 1),
+    Buffer.of(125),
+    "decimal(4, 2), which the reader's decimal(4, 1) cannot",
+  ],
   [decimal(2, 0), decimal(2, 1), Buffer.of(10), 'cannot hold'],
   [decimal(4, 0, fixed), decimal(9, 2, fixed), Buffer.of(16, 0), 'cannot hold'],
   [millis, long('timestamp-nanos'), 2 ** 50, 'cannot hold'],

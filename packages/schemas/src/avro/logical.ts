@@ -94,7 +94,7 @@ export function converted(
     const result = floorDivide(BigInt(value as number | bigint) * written.unitNs, wanted.unitNs)
     if (BigInt.asIntN(reader.kind === 'int' ? 32 : 64, result) === result)
       return exactInteger(result)
-    throw refusal(`the ${written.name} ${value}`)
+    throw refusal(`a ${written.name}`)
   }
   const number =
     written?.kind === 'decimal'
@@ -106,7 +106,7 @@ export function converted(
   if (wanted === undefined) return decimalText(number)
   const unscaled = wanted.kind === 'decimal' ? rescaled(number, wanted) : undefined
   const bytes = unscaled === undefined ? undefined : decimalBytes(unscaled, reader)
-  if (bytes === undefined) throw refusal(`the ${logicalName(writer)} ${decimalText(number)}`)
+  if (bytes === undefined) throw refusal(`a ${logicalName(writer)}`)
   return bytes
 }
 

@@ -3,10 +3,10 @@
 
 import { type OutputUnit, type Schema, validate } from '@cfworker/json-schema'
 import { type Codec, InvalidData, type TextCodec } from '../format.ts'
-import { jsonText, parseJson } from '../json-text.ts'
+import { hasRoundedNumber, jsonText, parseJson, syntaxProblem } from '../json-text.ts'
 import { limits, maxValues } from '../limits.ts'
 import { checkedJson, shownJson } from '../typed-json.ts'
-import { entriesOf, isBytes, Position, shortened } from '../values.ts'
+import { entriesOf, isBytes, isDate, Position, shortened } from '../values.ts'
 import { exampleOf } from './example.ts'
 import type { Node } from './node.ts'
 
@@ -34,21 +34,26 @@ export function jsonCodec(nodes: readonly [Node, ...Node[]]): Codec {
       return Buffer.from(text)
     },
     decode(payload) {
-      try {
-        return parseJson(
-          new TextDecoder('utf-8', { fatal: true }).decode(payload),
-          limits.valueDepth,
-        )
-      } catch (error) {
-        throw new InvalidData(`Cannot decode the value as JSON: ${(error as Error).message}.`)
-      }
+      const [value, text] = parsed(payload)
+      if (!hasRoundedNumber(text)) return value
+      throw new InvalidData(
+        'Cannot decode the value: a number has more digits than a double holds.',
+      )
     },
+  }
+}
+
+function parsed(payload: Uint8Array): [value: unknown, text: string] {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(payload)
+    return [parseJson(text, limits.valueDepth), text]
+  } catch (error) {
+    throw new InvalidData(`Cannot decode the value as JSON: ${syntaxProblem(error)}.`)
   }
 }
 
 /** Keeps the text as it is, with the spelling of its numbers, unless it has several lines. */
 export function jsonTextCodec(nodes: readonly [Node, ...Node[]]): TextCodec {
-  const { decode } = jsonCodec(nodes)
   const oneLine = (text: string): string =>
     /[\t\r\n]/.test(text) ? text.replace(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, '$1') : text
   let check: ((text: string) => void) | undefined
@@ -61,8 +66,7 @@ export function jsonTextCodec(nodes: readonly [Node, ...Node[]]): TextCodec {
     },
     decode(payload, maxLength) {
       if (payload.length > maxLength) throw new InvalidData(`it has more than ${maxLength} bytes`)
-      decode(payload)
-      return oneLine(new TextDecoder().decode(payload).trim())
+      return oneLine(parsed(payload)[1].trim())
     },
     example: () => shownJson(exampleOf(nodes[0]), limits.schemaLength),
     messageNames: [],
@@ -71,7 +75,8 @@ export function jsonTextCodec(nodes: readonly [Node, ...Node[]]): TextCodec {
 
 /** Like `JSON.stringify`, but writes a `bigint`, and refuses what that would silently change. */
 function stringified(given: unknown, at: Position): string {
-  if (isBytes(given)) throw at.expected('a JSON value', given)
+  const isInvalidDate = isDate(given) && Number.isNaN(given.getTime())
+  if (isBytes(given) || isInvalidDate) throw at.expected('a JSON value', given)
   const { toJSON } = Object(given) as { toJSON?: unknown }
   const value: unknown =
     typeof toJSON === 'function' && typeof given === 'object' ? toJSON.call(given) : given
@@ -91,7 +96,9 @@ function stringified(given: unknown, at: Position): string {
     Number.isFinite(value) ||
     ['string', 'boolean', 'bigint'].includes(typeof value)
   if (!isScalar) throw at.expected('a JSON value', value)
-  return jsonText(value)
+  // A reader gets a bigint, which must be equal. The shortest digits of a large number are not.
+  const isLarge = Number.isInteger(value) && Math.abs(value as number) < 1e21
+  return jsonText(isLarge ? BigInt(value as number) : value)
 }
 
 function validator(nodes: readonly [Node, ...Node[]]): (text: string) => void {
@@ -167,7 +174,10 @@ function refusal(errors: readonly OutputUnit[]): InvalidData {
     )
   }
   const isForbidden = cause.keyword === 'type' && cause.error.endsWith('Expected "".')
-  const text = shortened(cause.error.replace(/^Instance/, 'it').replace(/\.$/, ''), 300)
+  const text = shortened(
+    cause.error.replace(/^(?:Instance|-?\d\S*(?= is ))/, 'it').replace(/\.$/, ''),
+    300,
+  )
   return at.error(
     isForbidden ? 'the schema does not allow it' : text.replace(/^it type/, 'the type'),
   )

@@ -92,7 +92,7 @@ class Decoder {
   readonly #payload: Uint8Array
   readonly #maps: MapForm
   #valuesLeft: number
-  /** If set, a field of the wrong type, or a string that is not UTF-8, is an error. */
+  /** If set, a field of the wrong type is an error. */
   #fit: Fit | undefined
 
   constructor(payload: Uint8Array, maps: MapForm) {
@@ -237,7 +237,7 @@ class Decoder {
   }
 
   #scalar(type: ScalarType): unknown {
-    if (type === ScalarType.STRING) return this.#reader.string(this.#fit !== undefined)
+    if (type === ScalarType.STRING) return this.#reader.string(true)
     const value = this.#reader[methods[type]]()
     if (type === ScalarType.BYTES) return Buffer.from(value as Uint8Array)
     return typeof value === 'bigint' ? exactInteger(value) : value

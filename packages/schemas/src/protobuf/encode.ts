@@ -132,7 +132,7 @@ class Encoder {
 }
 
 function fits(method: string, value: unknown): boolean {
-  if (method === 'string') return typeof value === 'string'
+  if (method === 'string') return typeof value === 'string' && value.isWellFormed()
   if (method === 'bytes') return isBytes(value)
   if (method === 'bool') return typeof value === 'boolean'
   if (method === 'double') return typeof value === 'number'

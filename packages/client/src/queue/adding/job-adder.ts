@@ -89,7 +89,7 @@ export class JobAdder<Data> {
     const nowMs = context.core.env.clock.wallMs()
     const { jobId, key, debounce, dedupFor = debounce ? 0 : defaultDedupMs } = opts
     const id = jobId ?? this.ids.next(nowMs, kind)
-    const bytes = jobDataOf(this.#store.format.data.encodeToKeep(data, jobId ?? name))
+    const bytes = jobDataOf(this.#store.format.data.encode(data, jobId ?? name))
     if (opts === noOptions && context.version === undefined) return { id, name, data: bytes }
     this.checkAllowed(opts)
     warnOfSeconds(context, 'runAt', opts.runAt)

@@ -103,7 +103,7 @@ export class JobControl<Data> {
       op: 'signal',
       id,
       name,
-      value: base64Of(format.steps.encode(value, id)),
+      value: base64Of((serde === undefined ? format.signals : format.steps).encode(value, id)),
       repeat: repeats ? randomId(context.core.env.random, 12) : undefined,
     } as const
     if (await this.#change(signal)) return true

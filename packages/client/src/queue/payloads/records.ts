@@ -3,7 +3,9 @@
 import { Buffer } from 'node:buffer'
 import type { Random } from '@klamm/base'
 import { KafkaError } from '../../errors.ts'
-import { json, queueContext } from '../../serde/json.ts'
+import { incidentalJson, json, queueContext } from '../../serde/json.ts'
+import { withoutText } from '../../serde/json-syntax.ts'
+import { loneSurrogate, returnsNewBytes, utf8Of } from '../../serde/owned.ts'
 import { type Preparing, prepareDeserializer, prepareSerializer } from '../../serde/prepare.ts'
 import type { Serde, SerdeContext } from '../../serde/serde.ts'
 import { maxPayloadBytes } from '../common/limits.ts'
@@ -28,6 +30,7 @@ export function textOf(bytes: Uint8Array | null | undefined): string | undefined
 }
 
 const noBytes = new Uint8Array(0)
+const incidental: readonly string[] = ['result', 'step value', 'progress']
 
 /**
  * Serializes and deserializes job data, results or progress. With the default JSON format,
@@ -41,7 +44,7 @@ export class Payloads<T> {
 
   constructor(what: string, topic: string, serde: Serde<T> | undefined) {
     this.#what = what
-    this.#serde = serde ?? json()
+    this.#serde = serde ?? (incidental.includes(what) ? (incidentalJson as Serde<T>) : json())
     this.#isDefault = serde === undefined
     this.#context = queueContext(topic)
   }
@@ -77,17 +80,18 @@ export class Payloads<T> {
     await Promise.allSettled(all.map(bytes => this.prepareDecoding(bytes)))
   }
 
-  /** Throws ERR_SERIALIZATION or MESSAGE_TOO_LARGE. */
+  /**
+   * The bytes are not those of the caller or of its serializer. Throws ERR_SERIALIZATION or
+   * MESSAGE_TOO_LARGE.
+   */
   encode(value: T, job: string, maxBytes: number = maxPayloadBytes): Uint8Array {
-    return this.#encode(value, job, maxBytes, false)
-  }
-
-  #encode(value: T, job: string, maxBytes: number, copies: boolean): Uint8Array {
     if (value === undefined && this.#isDefault) return noBytes
-    let bytes: Uint8Array
+    let bytes: Uint8Array | undefined
     try {
       const data = this.#serde.serialize(value, this.#context)
-      bytes = data instanceof Uint8Array && !copies ? data : Buffer.from(data)
+      if (typeof data === 'string') bytes = utf8Of(data)
+      else bytes = returnsNewBytes(this.#serde) ? data : Buffer.from(data)
+      if (bytes === undefined) throw new TypeError(`it is ${loneSurrogate}`)
     } catch (cause) {
       if (KafkaError.is(cause) && cause.code === 'MESSAGE_TOO_LARGE') throw cause
       throw this.#failed(job, 'serialized', cause)
@@ -98,18 +102,13 @@ export class Payloads<T> {
     throw new KafkaError('MESSAGE_TOO_LARGE', message, { topic: this.#context.topic })
   }
 
-  /** Like `encode`, but the bytes are not those of the caller or of its serializer. */
-  encodeToKeep(value: T, job: string): Uint8Array {
-    return this.#encode(value, job, maxPayloadBytes, true)
-  }
-
   /** Throws ERR_SERIALIZATION. */
   decode(bytes: Uint8Array | null, job: string, serde: Serde<T> = this.#serde): T {
     if (this.#isDefault && (bytes === null || bytes.length === 0)) return undefined as T
     try {
       return serde.deserialize(bytes ?? noBytes, this.#context)
     } catch (cause) {
-      throw this.#failed(job, 'deserialized', cause)
+      throw this.#failed(job, 'deserialized', withoutText(cause))
     }
   }
 

@@ -86,6 +86,8 @@ export class JobFormat<Data, Result> {
   readonly output: Payloads<unknown>
   /** Undefined without the queue option `state`. */
   readonly state: Payloads<unknown> | undefined
+  /** Without the queue option `steps`. */
+  readonly signals: Payloads<unknown>
   readonly progress: Payloads<unknown>
   readonly steps: StepFormat
   /** Plain JSON. */
@@ -110,6 +112,7 @@ export class JobFormat<Data, Result> {
     this.output = output
     this.state = state
     this.progress = new Payloads('progress', topic, undefined)
+    this.signals = new Payloads('signal', topic, undefined)
     this.values = new Payloads('step value', topic, undefined)
     this.steps = new StepFormat(this.values, stepValues)
     this.#order = order

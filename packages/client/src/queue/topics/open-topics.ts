@@ -1,6 +1,7 @@
 // The topics that definitions use on one client. Each has one producer, which also serves the
 // copies of its definition after a hot reload.
 
+import { Buffer } from 'node:buffer'
 import { uuidFrom } from '@klamm/base'
 import { waitAtMost } from '@klamm/base/env'
 import { eventIdHeader } from '@klamm/protocol/subscriptions'
@@ -9,6 +10,7 @@ import type { ClientCore } from '../../core.ts'
 import { isSerialized, type RecordMetadata } from '../../producer/messages.ts'
 import { type CloseOptions, Producer } from '../../producer/producer.ts'
 import { serialized } from '../../serde/apply.ts'
+import { returnsNewBytes } from '../../serde/owned.ts'
 import { prepareSerializer } from '../../serde/prepare.ts'
 import type { Serde } from '../../serde/serde.ts'
 import { WaitingWrites } from '../../serde/waiting-writes.ts'
@@ -102,7 +104,10 @@ export class OpenTopic {
   serialize(serde: Serde<unknown>, all: EventRecord[], signal?: AbortSignal): Promise<typeof all> {
     const context = { topic: this.#name, field: 'value' } as const
     const prepare = () => prepareSerializer(serde, context)
-    const encode = ({ value }: EventRecord) => serialized(serde, JSON.parse(`${value}`), context)
+    const encode = ({ value }: EventRecord): string | Uint8Array => {
+      const data = serialized(serde, JSON.parse(`${value}`), context)
+      return typeof data === 'string' || returnsNewBytes(serde) ? data : Buffer.from(data)
+    }
     const start = async () => all.map(each => ({ ...each, value: encode(each) }))
     this.#unprepared ??= new WaitingWrites(this.#core, deliveryMs)
     return this.#unprepared.run({ topics: [this.#name], signal, prepare, start })

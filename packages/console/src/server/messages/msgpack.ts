@@ -1,11 +1,12 @@
-// Converts MessagePack from any producer to JSON.
+// Converts MessagePack from any producer to JSON, and JSON to MessagePack.
 //
 // msgpackr cannot turn off its own extensions, and they are unsafe for untrusted input: its record
 // extension compiles code from the input, and its string bundle extension can expand one megabyte
 // to many gigabytes. So the bytes are checked for extensions before they are passed to msgpackr.
 
 import { Buffer } from 'node:buffer'
-import { Unpackr } from 'msgpackr'
+import { json } from '@klamm/client'
+import { Packr, Unpackr } from 'msgpackr'
 
 /**
  * Allowed extension types: -1 is the standard timestamp, and 0 is how JavaScript libraries encode
@@ -28,6 +29,31 @@ export function msgpackAsJson(bytes: Buffer): string | undefined {
     if (typeof value !== 'bigint') return converted
     return Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`
   })
+}
+
+/** Throws if the text is not JSON, or has a number that MessagePack would round. */
+export function msgpackOf(text: string): Uint8Array {
+  const data = json().deserialize(Buffer.from(text), { topic: '', field: 'value' })
+  return new Packr({ useRecords: false, variableMapSize: true }).pack(withExactIntegers(data))
+}
+
+/** A large number has the digits that were typed, but not their value. */
+function withExactIntegers(value: unknown): unknown {
+  if (typeof value === 'bigint') {
+    if (value >= -(2n ** 63n) && value < 2n ** 64n) return value
+    throw new RangeError('an integer has more than 64 bits')
+  }
+  if (typeof value === 'number') {
+    if (!Number.isFinite(value)) throw new RangeError('a number is too large')
+    const isRounded =
+      Math.abs(value) > Number.MAX_SAFE_INTEGER && value > -(2 ** 63) && value < 2 ** 64
+    return isRounded ? BigInt(`${value}`) : value
+  }
+  if (Array.isArray(value)) return value.map(withExactIntegers)
+  if (typeof value !== 'object' || value === null) return value
+  return Object.fromEntries(
+    Object.entries(value).map(([key, each]) => [key, withExactIntegers(each)]),
+  )
 }
 
 /**

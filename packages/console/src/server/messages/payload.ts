@@ -1,11 +1,11 @@
 // Converts keys and values between bytes and the text that the browser shows or sends.
 
 import { Buffer, isUtf8 } from 'node:buffer'
+import { parseText } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
-import { Packr } from 'msgpackr'
 import type { Format, Payload, PlainPayloadInput } from '../../api/messages.ts'
 import type { Decoding } from './decoder.ts'
-import { msgpackAsJson } from './msgpack.ts'
+import { msgpackAsJson, msgpackOf } from './msgpack.ts'
 
 /**
  * Larger payloads are not parsed, because parsing blocks the event loop and the parsed value takes
@@ -172,10 +172,11 @@ export function encode({ format, text }: PlainPayloadInput, name: string): Uint8
     throw new ApiError('INVALID_REQUEST', message)
   }
   try {
-    const data: unknown = JSON.parse(text)
-    if (format === 'json') return Buffer.from(text)
-    return new Packr({ useRecords: false, variableMapSize: true }).pack(data)
+    if (format === 'msgpack') return msgpackOf(text)
+    parseText(text)
+    return Buffer.from(text)
   } catch (error) {
-    throw new ApiError('INVALID_REQUEST', `${name} must be valid JSON: ${(error as Error).message}`)
+    const wanted = error instanceof SyntaxError ? 'valid JSON' : 'JSON that MessagePack can hold'
+    throw new ApiError('INVALID_REQUEST', `${name} must be ${wanted}: ${(error as Error).message}`)
   }
 }
