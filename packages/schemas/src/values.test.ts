@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { formatOf } from './index.ts'
 
 async function codecOf(type: 'AVRO' | 'PROTOBUF' | 'JSON', schema: string) {
-  return (await formatOf(type)).codec({ schema, references: [] }, {})
+  return (await formatOf(type)).codec({ schemaType: type, schema, references: [] }, {})
 }
 
 const message = 'syntax = "proto3"; message M { string s = 1; int32 n = 2; }'

@@ -1,6 +1,7 @@
 // What a program has sent arrives, although the program or its serializer reuses a buffer or object.
 
-import { defineTopic, json, type Kafka, type Serde, typed } from '@klamm/client'
+import { json, type Kafka, type Serde } from '@klamm/client'
+import { defineTopic, typed } from 'klamm'
 import { expect, test } from 'vitest'
 import { readAll } from '../handler-failures/failing-handlers.ts'
 import { onStore } from '../queue/world.ts'

@@ -104,7 +104,7 @@ function isJson(value: unknown, depth = 0): boolean {
   // The limit leaves a cycle to JSON.stringify, whose error names it.
   if (!isPlain || 'toJSON' in value || depth > 100) return false
   if (Array.isArray(value)) return value.findIndex(member => !isJson(member, depth + 1)) < 0
-  return Object.values(value).every(member => member === undefined || isJson(member, depth + 1))
+  return Object.values(value).every(member => isJson(member, depth + 1))
 }
 
 function tagOf(value: unknown): string {
@@ -124,7 +124,7 @@ function changedPath(written: unknown, read: unknown): string[] | undefined {
   }
   // The instance that a transform has made may have cycles.
   if (!Array.isArray(read) && Object.getPrototypeOf(read) !== Object.prototype) return undefined
-  for (const [key, member] of Object.entries(written)) {
+  for (const [key, member] of Object.entries(Array.isArray(written) ? [...written] : written)) {
     const path = changedPath(member, Reflect.get(read as object, key))
     if (path !== undefined) return [key, ...path]
   }

@@ -68,7 +68,7 @@ const losses = [
 ]
 
 test.for(losses.map(a => ({ a })))('a value that cannot arrive is not sent: $a', value => {
-  const serde = json(z.object({ a: z.unknown() }))
+  const serde = json(z.object({ a: z.unknown().optional() }))
   for (let i = 0; i < 200; i++) serde.serialize({ a: at }, context)
   expect(() => serde.serialize(value, context)).toThrow(/the type of a[;.]/)
   expect(() => json().serialize(value, context)).toThrow(/^a[ :.]/)

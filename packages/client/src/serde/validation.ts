@@ -73,7 +73,7 @@ function messageOf(issue: StandardSchemaV1.Issue): string {
   const other = typeof value === 'string' ? JSON.stringify(value) : `${value}`
   let text = message
   for (const form of [`"${value}"`, `'${value}'`, other]) {
-    for (const verb of ['received', 'was']) {
+    for (const verb of ['received', 'Received', 'was']) {
       text = text.replaceAll(`${verb} ${form}`, `${verb} a ${typeof value}`)
     }
   }
