@@ -78,3 +78,10 @@ export function formatValue(value: unknown): string {
     return 'an object'
   }
 }
+
+/** For an argument that holds a payload, or that a payload is often passed as by mistake. */
+export function formatKind(value: unknown): string {
+  if (value === null || value === undefined) return `${value}`
+  if (typeof value !== 'object') return `a ${typeof value}`
+  return Array.isArray(value) ? 'an array' : 'an object'
+}

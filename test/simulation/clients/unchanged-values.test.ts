@@ -1,7 +1,7 @@
 // What a program has sent arrives, although the program or its serializer reuses a buffer or object.
 
 import { json, type Kafka, type Serde } from '@klamm/client'
-import { defineTopic, typed } from 'klamm'
+import { defineTopic, typed } from '@klamm/client/queue'
 import { expect, test } from 'vitest'
 import { readAll } from '../handler-failures/failing-handlers.ts'
 import { onStore } from '../queue/world.ts'
@@ -105,5 +105,16 @@ test(
     await expect(queue.add('a', { tags: new Set([1]) })).rejects.toThrow('tags: an instance of Set')
     const { id } = await queue.add('a', 1)
     await expect(queue.signal(id, 's', Number.NaN)).rejects.toThrow('NaN or Infinity')
+  }),
+)
+
+test(
+  'an error does not quote data that was passed in the wrong place',
+  withTopic(async kafka => {
+    const queue = await kafka.queue('q')
+    const data = { password: 'hunter2' } as never
+    await expect(queue.add(data, undefined)).rejects.toThrow(/got an object$/)
+    await expect(queue.addBulk(data)).rejects.toThrow(/got an object$/)
+    await expect(queue.add('a', 1, { headers: { data } })).rejects.toThrow(/got an object$/)
   }),
 )

@@ -1,7 +1,7 @@
 // One job name of a definition, with its schemas.
 
 import { invalid } from '../errors.ts'
-import { checkOneOf, formatValue } from '../option-checks.ts'
+import { checkOneOf, formatKind, formatValue } from '../option-checks.ts'
 import type { DefinedTarget, JobLink, RunLink } from '../queue/definitions/definitions.ts'
 import { markOversize } from '../queue/errors/thrown.ts'
 import { checkLabel, checkNames } from '../queue/options/options.ts'
@@ -137,5 +137,6 @@ export function named<T>(
   const found = all.get(name)
   if (found !== undefined) return found
   const known = [...all.keys()].join(', ') || 'none'
-  throw invalid(`${owner} has no ${noun} ${formatValue(name)}; its definition has ${known}`)
+  const given = typeof name === 'object' ? `whose name is ${formatKind(name)}` : formatValue(name)
+  throw invalid(`${owner} has no ${noun} ${given}; its definition has ${known}`)
 }

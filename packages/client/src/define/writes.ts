@@ -1,6 +1,7 @@
 // The methods of a definition and of its jobs that apply a job's schemas.
 
-import { mustBe } from '../option-checks.ts'
+import { invalid } from '../errors.ts'
+import { formatKind } from '../option-checks.ts'
 import { jobLink } from '../queue/definitions/definitions.ts'
 import { type SendLimit, sendLimit, type Timed } from '../queue/options/send-timeout.ts'
 import type { Queue } from '../queue/queue.ts'
@@ -37,7 +38,8 @@ export function writesOf(
     add: async (name: string, data?: unknown, options?: WithDurations<JobOptions> & AddOptions) =>
       await add(kindOf(name), open, data, options),
     async addBulk(jobs, options) {
-      if (!Array.isArray(jobs)) throw mustBe('the jobs of addBulk', 'an array', jobs)
+      if (!Array.isArray(jobs))
+        throw invalid(`the jobs of addBulk must be an array, got ${formatKind(jobs)}`)
       const stored = await inCallOrder(encodedJobs(jobs, kindOf))
       const added = await timed(
         async limit => await limit.sending(await open(limit)).addBulk(stored, options),

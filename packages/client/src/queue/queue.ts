@@ -4,7 +4,13 @@ import { once } from '@klamm/base/env'
 import type { ClientOwner } from '../client-owner.ts'
 import { invalid } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
-import { checkInteger, checkOneOf, checkOptions, formatValue } from '../option-checks.ts'
+import {
+  checkInteger,
+  checkOneOf,
+  checkOptions,
+  formatKind,
+  formatValue,
+} from '../option-checks.ts'
 import { Producer } from '../producer/producer.ts'
 import { snapshot } from '../serde/owned.ts'
 import type { Serde } from '../serde/serde.ts'
@@ -233,7 +239,7 @@ export class Queue<
   ): Promise<AddedJob<ReadResult>[]> {
     checkNames('addBulk', options, addOptionNames)
     if (!Array.isArray(given))
-      throw invalid(`addBulk requires an array of jobs, got ${formatValue(given)}`)
+      throw invalid(`addBulk requires an array of jobs, got ${formatKind(given)}`)
     const jobs = given.map(job => inMs<BulkJob<Data>>(job))
     const names = jobs.map(job => {
       checkBulkJob(job)

@@ -220,18 +220,13 @@ test(
 )
 
 test(
-  'json(schema) only warns of a change that another reader may expect',
+  'json(schema) refuses a value that its schema could not read',
   onStore(async kafka => {
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
     const url = new URL('https://example.com/')
-    for (const schema of [z.instanceof(URL), z.unknown()]) {
-      const queue = await kafka.queue('q', { data: json(z.object({ url: schema })) })
-      for (const name of ['a', 'b']) await queue.add(name, { url })
-    }
-    expect(warn.mock.calls.map(([text]) => text)).toEqual([
-      expect.stringContaining('(url: '),
-      expect.stringContaining('the type of url'),
-    ])
+    const add = async (schema: z.ZodType) =>
+      (await kafka.queue('q', { data: json(z.object({ url: schema })) })).add('a', { url })
+    await expect(add(z.instanceof(URL))).rejects.toThrow('the schema rejects it (url: ')
+    await add(z.unknown())
   }),
 )
 

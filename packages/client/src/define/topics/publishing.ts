@@ -3,8 +3,8 @@
 import { Buffer } from 'node:buffer'
 import { untilAborted } from '@klamm/base/env'
 import { eventHeader, eventVersionHeader } from '@klamm/protocol/subscriptions'
-import { abortedError, KafkaError } from '../../errors.ts'
-import { mustBe } from '../../option-checks.ts'
+import { abortedError, invalid, KafkaError } from '../../errors.ts'
+import { formatKind, mustBe } from '../../option-checks.ts'
 import { maxPayloadBytes } from '../../queue/common/limits.ts'
 import type { EventRecord } from '../../queue/definitions/events.ts'
 import { checkLabel } from '../../queue/options/options.ts'
@@ -32,7 +32,8 @@ export function publishingOf(topic: DefinedTopic): Pick<AnyTopic, 'publish' | 'p
       return published as PublishedEvent
     },
     async publishBulk(events, options = {}) {
-      if (!Array.isArray(events)) throw mustBe('the events of publishBulk', 'an array', events)
+      if (!Array.isArray(events))
+        throw invalid(`the events of publishBulk must be an array, got ${formatKind(events)}`)
       checkOptionNames('publishBulk', options, callOptionNames)
       for (const event of events) checkOptionNames('an event in publishBulk', event, eventMembers)
       return await publish(topic, events, options)

@@ -2,7 +2,7 @@
 
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
-import { checkOneOf, formatValue } from '../../option-checks.ts'
+import { checkOneOf, formatKind, formatValue } from '../../option-checks.ts'
 import { checkJobOptions, checkLabel, checkNames, jobOptionNames } from '../options/options.ts'
 import type { FlowJob } from '../types/flow-types.ts'
 
@@ -15,8 +15,7 @@ export interface SortedJob {
 const names = ['ref', 'queue', 'name', 'data', 'dependsOn', 'onDependencyFailure', 'opts']
 
 export function sortedFlow(jobs: readonly FlowJob[]): SortedJob[] {
-  if (!Array.isArray(jobs))
-    throw invalid(`addFlow needs an array of jobs, got ${formatValue(jobs)}`)
+  if (!Array.isArray(jobs)) throw invalid(`addFlow needs an array of jobs, got ${formatKind(jobs)}`)
   if (jobs.length === 0 || jobs.length > jobLimits.flowJobs) {
     throw invalid(`a flow must have 1 to ${jobLimits.flowJobs} jobs, got ${jobs.length}`)
   }

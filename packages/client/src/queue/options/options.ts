@@ -6,7 +6,14 @@ import { type Call, optionNamesOf, unknownOptionText } from '@klamm/base/options
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
-import { checkInteger, checkNumber, checkOneOf, formatValue, mustBe } from '../../option-checks.ts'
+import {
+  checkInteger,
+  checkNumber,
+  checkOneOf,
+  formatKind,
+  formatValue,
+  mustBe,
+} from '../../option-checks.ts'
 import { inMs, msOf } from '../common/durations.ts'
 import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs, yearMs } from '../common/limits.ts'
 import { checkHeaders } from '../payloads/job-headers.ts'
@@ -123,7 +130,8 @@ export function checkDuration(name: string, value: unknown): void {
 export function checkLabel(name: string, value: unknown): void {
   if (typeof value === 'string' && value !== '' && value.length <= maxLabelLength) return
   const rule = `a string of 1 to ${maxLabelLength} characters`
-  throw invalid(`${name} must be ${rule}, got ${formatValue(value)}`)
+  const got = typeof value === 'object' ? formatKind(value) : formatValue(value)
+  throw invalid(`${name} must be ${rule}, got ${got}`)
 }
 
 /**

@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer'
 import { addedHeader, type ClaimedJob, type JobHeader } from '@klamm/protocol/jobs'
 import { eventIdHeader } from '@klamm/protocol/subscriptions'
 import { invalid } from '../../errors.ts'
-import { formatValue, mustBe } from '../../option-checks.ts'
+import { formatKind, formatValue, mustBe } from '../../option-checks.ts'
 import { maxHeaderBytes, maxHeaders, maxLabelLength } from '../common/limits.ts'
 import type { JobOptions } from '../types/types.ts'
 
@@ -18,7 +18,7 @@ function isReserved(name: string): boolean {
 
 export function checkHeaders(headers: unknown): void {
   if (typeof headers !== 'object' || headers === null || Symbol.iterator in headers) {
-    throw mustBe('headers', 'a plain object of strings', headers)
+    throw invalid(`headers must be a plain object of strings, got ${formatKind(headers)}`)
   }
   const entries = Object.entries(headers).filter(([, value]) => value !== undefined)
   let bytes = 0
@@ -31,7 +31,7 @@ export function checkHeaders(headers: unknown): void {
       )
     }
     if (typeof value !== 'string')
-      throw mustBe(`the header ${formatValue(name)}`, 'a string', value)
+      throw invalid(`the header ${formatValue(name)} must be a string, got ${formatKind(value)}`)
     bytes += Buffer.byteLength(name) + Buffer.byteLength(value)
   }
   if (entries.length <= maxHeaders && bytes <= maxHeaderBytes) return

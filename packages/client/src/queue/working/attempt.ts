@@ -9,7 +9,7 @@ import {
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { invalid, KafkaError } from '../../errors.ts'
-import { formatValue } from '../../option-checks.ts'
+import { formatKind } from '../../option-checks.ts'
 import { isSchemaRejection } from '../../serde/validation.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
@@ -295,8 +295,7 @@ export class Attempt<Data, Result> implements Holder {
   #log(text: string, place: WritePlace | undefined): Promise<void> {
     const write = async (): Promise<void> => {
       const { id } = this.held.job
-      if (typeof text !== 'string')
-        throw invalid(`job.log needs a string, got ${formatValue(text)}`)
+      if (typeof text !== 'string') throw invalid(`job.log needs a string, got ${formatKind(text)}`)
       if (text.length <= jobLimits.logLineLength) return await this.#reports.log(text, place)
       const size = `has ${text.length} characters, but the limit is ${jobLimits.logLineLength}`
       throw new KafkaError('MESSAGE_TOO_LARGE', `a log line of job ${id} ${size}`)
