@@ -103,6 +103,7 @@ test(
     }
     const queue = await kafka.queue('q')
     await expect(queue.add('a', { tags: new Set([1]) })).rejects.toThrow('tags: an instance of Set')
+    await expect(queue.add('a', 1, { headers: { h: half } })).rejects.toThrow('surrogate pair')
     const { id } = await queue.add('a', 1)
     await expect(queue.signal(id, 's', Number.NaN)).rejects.toThrow('NaN or Infinity')
   }),

@@ -5,6 +5,7 @@ import { addedHeader, type ClaimedJob, type JobHeader } from '@klamm/protocol/jo
 import { eventIdHeader } from '@klamm/protocol/subscriptions'
 import { invalid } from '../../errors.ts'
 import { formatKind, formatValue, mustBe } from '../../option-checks.ts'
+import { loneSurrogate } from '../../serde/owned.ts'
 import { maxHeaderBytes, maxHeaders, maxLabelLength } from '../common/limits.ts'
 import type { JobOptions } from '../types/types.ts'
 
@@ -32,6 +33,7 @@ export function checkHeaders(headers: unknown): void {
     }
     if (typeof value !== 'string')
       throw invalid(`the header ${formatValue(name)} must be a string, got ${formatKind(value)}`)
+    if (!value.isWellFormed()) throw invalid(`the header ${formatValue(name)} is ${loneSurrogate}`)
     bytes += Buffer.byteLength(name) + Buffer.byteLength(value)
   }
   if (entries.length <= maxHeaders && bytes <= maxHeaderBytes) return
