@@ -11,7 +11,7 @@ export function warnOnce(code: string, message: string, key = ''): void {
 }
 
 /** Whether `warnOnce` would do nothing. */
-export function hasWarned(code: string, key: string): boolean {
+function hasWarned(code: string, key: string): boolean {
   const keys = warned.get(code)
   return keys !== undefined && (keys.has(key) || keys.size === maxKeys)
 }

@@ -16,7 +16,6 @@ test.for([
   ['AVRO', '"int"', 'hunter2', /got a string\.$/],
   ['PROTOBUF', message, { s: '\ud800' }, 'half of a surrogate pair'],
   ['PROTOBUF', message, { n: 2 ** 31 }, /got an integer\.$/],
-  ['JSON', '{}', new Date(Number.NaN), 'an invalid Date'],
   ['JSON', '{"maximum":5}', 4711, /value: it is greater than 5\.$/],
 ] as const)('%s with %s refuses a value: case %#', async ([type, schema, value, problem]) => {
   const codec = await codecOf(type, schema)

@@ -1,4 +1,4 @@
-// What a program has sent arrives, although the program or its serializer reuses a buffer or object.
+// What a program has sent arrives, although it or its serializer reuses a buffer or an object.
 
 import { json, type Kafka, type Serde } from '@klamm/client'
 import { defineTopic, typed } from '@klamm/client/queue'

@@ -96,7 +96,7 @@ export const shareGroupMutations: readonly Mutation[] = [
   {
     name: 'shr-no-delivery-limit',
     what: 'a record is delivered again after it has reached the delivery limit',
-    needsLoad: 'shares',
+    hunt: failingRecords({ trouble: 'throws', hasDeadLetterTopic: true, troubleMs: 60_000 }),
     apply: () => withRules(({ deliveryLimit }) => ({ deliveryLimit: deliveryLimit + 1 })),
   },
   {

@@ -27,6 +27,7 @@ const topic = 'orders'
 const deadLetterTopic = 'dlq.orders'
 const count = 20
 const guilty = 4
+const deliveryLimit = 5
 const limitMs = 60_000
 /** The longest back-off, a lock, and the records that run alone. */
 const recoveryMs = 120_000
@@ -65,6 +66,10 @@ export async function runFailingRecords(seed: number, options: FailingOptions): 
   const expected = options.hasDeadLetterTopic ? `${guilty}` : ''
   demand('SHR-8', `${lost}` === expected && `${dead}` === expected, () => {
     return `after the trouble '${options.trouble}', [${lost}] are unprocessed and [${dead}] dead letters`
+  })
+  const hasLimit = options.hasDeadLetterTopic === true && options.trouble === 'throws'
+  demand('SHR-3', !hasLimit || run.tries.length <= deliveryLimit, () => {
+    return `a record was delivered ${run.tries.length} times, above the limit`
   })
   // Six doublings lead to the longest back-off, which jitter shortens to 48 s at most.
   const most = (8 + troubleMs / 48_000) * (options.consumer?.attempts ?? 1)

@@ -13,9 +13,9 @@ const maxOverheadBytes = 5 + 1 + 8 + 5 + 5 + 5 + 5
 const maxHeaderOverheadBytes = 5 + 5
 
 /**
- * Converts a key or value to bytes, or to null if it is absent. Bytes may still belong to the caller
- * or the serializer, and `onBorrowed` then returns the ones to use. Throws ERR_SERIALIZATION or
- * ERR_INVALID_ARGUMENT.
+ * Converts a key or value to bytes, or to null if it is absent. Bytes may still belong to the
+ * caller or the serializer, and `onBorrowed` then returns the ones to use. Throws
+ * ERR_SERIALIZATION.
  */
 export function fieldBytes<T>(
   value: T | null | undefined,

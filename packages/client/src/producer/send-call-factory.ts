@@ -65,7 +65,9 @@ export class SendCallFactory<K, V> {
     )
     // The client's own callers pass bytes that nobody else has.
     const isOwned = isSerialized in given
-    const serializers = isOwned ? {} : this.#serializers
+    const serializers: Pick<ProducerOptions<K, V>, 'key' | 'value'> = isOwned
+      ? {}
+      : this.#serializers
     // A serializer may overwrite its bytes in its next call. Any others can go straight to a batch.
     const isOnlyRecord = isOnlyCall && messages.length === 1
     const key: Field<K> = {

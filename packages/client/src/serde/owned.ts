@@ -24,27 +24,28 @@ export function utf8Of(text: string): Buffer | undefined {
 }
 
 /** A deep copy. Instances of other classes are shared, because they may have private state. */
-export function snapshot<T>(value: T, copies = new Map<unknown, unknown>()): T {
+export function snapshot<T>(value: T): T {
+  return copyOf(value, new Map()) as T
+}
+
+/** `copies` keeps a cycle, for the serializer to report. */
+function copyOf(value: unknown, copies: Map<unknown, unknown>): unknown {
   if (typeof value !== 'object' || value === null) return value
-  if (copies.has(value)) return copies.get(value) as T
-  if (Buffer.isBuffer(value)) return Buffer.from(value) as T
-  if (types.isUint8Array(value)) return value.slice() as T
+  if (copies.has(value)) return copies.get(value)
+  if (Buffer.isBuffer(value)) return Buffer.from(value)
+  if (types.isUint8Array(value)) return value.slice()
   const prototype: unknown = Object.getPrototypeOf(value)
-  const register = <C>(copy: C): C => {
-    copies.set(value, copy)
-    return copy
-  }
-  if (prototype === Date.prototype) return new Date(value as unknown as Date) as T
+  if (prototype === Date.prototype) return structuredClone(value)
+  if (prototype === Set.prototype) return new Set(value as Set<unknown>)
   if (prototype === Map.prototype) {
-    const map = register(new Map())
-    for (const [key, each] of value as unknown as Map<unknown, unknown>) {
-      map.set(key, snapshot(each, copies))
-    }
-    return map as T
+    const map = new Map<unknown, unknown>()
+    copies.set(value, map)
+    for (const [key, each] of value as Map<unknown, unknown>) map.set(key, copyOf(each, copies))
+    return map
   }
-  if (prototype === Set.prototype) return new Set(value as unknown as Set<unknown>) as T
   if (!Array.isArray(value) && prototype !== Object.prototype) return value
-  const copy = register(Array.isArray(value) ? [...value] : { ...value }) as Record<string, unknown>
-  for (const key of Object.keys(copy)) copy[key] = snapshot(copy[key], copies)
-  return copy as T
+  const copy: object = Array.isArray(value) ? [...value] : { ...value }
+  copies.set(value, copy)
+  for (const [key, each] of Object.entries(copy)) Reflect.set(copy, key, copyOf(each, copies))
+  return copy
 }

@@ -107,7 +107,9 @@ export interface QueueOptions<
    * may be given. Default: true.
    */
   readonly create?: boolean | undefined
-  /** The formats of job data and of results. Default: `json()`, and for results `JSON.stringify`. */
+  /**
+   * The formats of job data and of results. Default: `json()`, and for results `JSON.stringify`.
+   */
   readonly data?: QueueSerde<Data, ReadData> | undefined
   readonly result?: QueueSerde<Result, ReadResult> | undefined
   /** The format of the values of `job.write`. Default: `json()`. */
