@@ -122,7 +122,8 @@ const nodeImporters: readonly Permission[] = [
   },
   {
     files: [
-      'packages/client/src/{serde/plain-json,consumer/delivery/handler-{failures,timeout}}.ts',
+      'packages/client/src/serde/{json-losses,owned,plain-json}.ts',
+      'packages/client/src/consumer/delivery/handler-{failures,timeout}.ts',
     ],
     why: 'they only format values, test their types, and raise a limit on listeners',
   },
