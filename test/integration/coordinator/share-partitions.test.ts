@@ -94,7 +94,8 @@ test('a job too large for the dead letter topic is reported there, and counts ag
     'errors.deadletterqueue.copy.record.enable': 'true',
   })
   await using producer = cluster.client().producer()
-  await producer.send({ topic: 'large', messages: [{ value: seededRandom(1).bytes(50_000) }] })
+  const value = Buffer.from(seededRandom(1).bytes(37_500)).toString('base64')
+  await producer.send({ topic: 'large', messages: [{ value }] })
   void consumer.run({ eachMessage: message => message.reject() })
   const letters = await cluster.waitForRecords('dlq.large', { count: 2 })
   expect(letters.map(({ value, headers }) => [value, headers.has('klamm.omitted')])).toEqual([
