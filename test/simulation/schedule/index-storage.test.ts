@@ -104,7 +104,7 @@ test('with its default configs a schedule topic shrinks to the jobs that still w
   expect(site.values()).toHaveLength(1_500)
   const keys = site.records(later).map(({ key }) => key)
   expect(keys.filter(key => /^(waits|0-)/.test(`${key}`))).toEqual(['waits'])
-  // The last batch of a log is never compacted, so the move record that it deletes stays too.
+  // The last batch of a log is not compacted yet, so the move record that it deletes stays too.
   const live = site.records(later).filter(({ value }) => value !== null)
   expect(live.map(({ key }) => key)).toEqual(['waits', expect.stringContaining('__klamm.move')])
 })

@@ -381,7 +381,7 @@ export const topicConfigs = {
     doc:
       'Compaction skips a record if the record is younger than this and also lies ' +
       'within the last segment.bytes bytes of the log. The newest batch waits for another ' +
-      'batch, or for max.compaction.lag.ms, or a week.',
+      'batch, or for max.compaction.lag.ms, or up to 14 days.',
   },
   'unclean.leader.election.enable': {
     type: 'boolean',

@@ -101,14 +101,14 @@ test('honours min.compaction.lag.ms and max.compaction.lag.ms', () => {
 
 test('a batch of over a week is compacted, also the last one and below the dirty ratio', () => {
   const limits = { minCleanableDirtyRatio: 0.9, segmentBytes: 1_000, segmentMs: 7 * dayMs }
-  const endOf = (lastDays: number, more = {}, compactedAgoMs = 2 * dayMs) => {
+  const endOf = (lastDays: number, more = {}, compactedAgoMs = 7 * dayMs) => {
     const agesMs = [20, 20, lastDays].map(days => days * dayMs)
     return planned({ ...limits, ...more }, { agesMs, cleanEndOffset: 20, compactedAgoMs })
       ?.endOffset
   }
   expect([endOf(6.9), endOf(7.1), endOf(-400)]).toEqual([undefined, 30, 30])
   expect(endOf(2, { maxCompactionLagMs: dayMs }, 1)).toBe(30)
-  expect(endOf(8, {}, dayMs - 1)).toBeUndefined()
+  expect(endOf(8, {}, 7 * dayMs - 1)).toBeUndefined()
   expect(endOf(8, { segmentMs: 9 * dayMs })).toBeUndefined()
   expect(endOf(8, { minCompactionLagMs: 9 * dayMs })).toBeUndefined()
 })

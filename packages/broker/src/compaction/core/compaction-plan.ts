@@ -16,10 +16,10 @@ const batchesPerStep = 20_000
 
 /**
  * A dirty batch is stale after a week, or after segment.ms if that is longer. It is then compacted
- * whatever the dirty ratio, but only a day after the last compaction: records that arrive with old
- * timestamps would otherwise have the whole log read again and again.
+ * whatever the dirty ratio, but only a week after the last compaction: each one reads the whole
+ * log, and even a log with few writes may get a stale batch every day.
  */
-const stale = { afterMs: 7 * 86_400_000, pauseMs: 86_400_000 }
+const stale = { afterMs: 7 * 86_400_000, pauseMs: 7 * 86_400_000 }
 
 export interface CompactionLimits {
   /** Minimum time that a record stays uncompacted. */

@@ -109,7 +109,7 @@ export class PeriodicPurge {
     }
   }
 
-  /** Compaction spares the last batch of a log, so it never applies a tombstone that comes last. */
+  /** Compaction may take two weeks to apply a tombstone that comes last in a log. */
   async #purgeSchedules(beforeMs: number, signal: AbortSignal): Promise<void> {
     for (const { partition } of [...this.#options.schedules.replicas()]) {
       const untilMs = beforeMs - partition.config.minCompactionLagMs
