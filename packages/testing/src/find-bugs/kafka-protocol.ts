@@ -40,6 +40,7 @@ type Readers = {
 /** KafkaJS notices a rebalance only between fetches, which wait for 5 s. */
 const maxFetchWaitMs = 500
 const maxRefusals = 20
+const oldestProduceVersion = 3
 const latestTimestamp = -1
 /** What a worker sends without having a job, or on a timer. */
 const upkeep = /^(claim|sweep|extend|listen|setMeta|subscribe|declareSchedulers)$/
@@ -246,7 +247,9 @@ function refusalOf(apiKey: number, version: number): string | undefined {
   const schema: wire.ApiSchema | undefined = name && Reflect.get(wire, name)
   if (schema?.versions === undefined)
     return `${name ?? `the API ${apiKey}`}, which the brokers do not have`
-  const [oldest, newest] = schema.versions
+  const [first, newest] = schema.versions
+  // The schema of Produce also has the versions that the brokers only advertise.
+  const oldest = name === 'Produce' ? oldestProduceVersion : first
   if (version >= oldest && version <= newest) return undefined
   return `${name} v${version}, but the brokers need v${oldest} to v${newest}`
 }
