@@ -1,6 +1,6 @@
-import { silentLogger } from '@klamm/base/env'
+import { StorageError, silentLogger } from '@klamm/base/env'
 import { SimWorld } from '@klamm/sim'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { openSegmentStore } from '../../../packages/broker/src/storage/segments/segment-store.ts'
 import { makeBatch } from '../../../packages/broker/src/storage/testing/batches.ts'
 
@@ -80,4 +80,28 @@ test.each([2_500, 1e6])('evicted loads shrink below a large second value: %i', a
     return waits
   }
   expect(await world.scheduler.settle(countWaits(), 60_000)).toBeLessThanOrEqual(4)
+})
+
+test('a load ends although no file descriptor is free to touch what it has loaded', async () => {
+  const reads = { cacheBytes: 0, readMs: 1, canAsk: false }
+  const world = new SimWorld({ seed: 1, disk: { reads } })
+  const { clock, storage } = world.node('broker').start()
+  const options = { clock, log: silentLogger, cacheBytes: 0, onFailure: () => expect.unreachable() }
+  const load = async (): Promise<number> => {
+    const store = await openSegmentStore(storage, options)
+    const log = store.log('a')
+    const { bytes, header } = makeBatch({ baseOffset: 0, count: 1, sizeBytes: 1_000, seed: 1 })
+    log.append(bytes, header)
+    await log.whenDurable(1)
+    let refusals = 0
+    vi.spyOn(storage.reads!, 'copy').mockImplementation((_part, _target, mayWait) => {
+      if (!mayWait) return 'unknown'
+      refusals++
+      throw new StorageError('busy', 'a test says so')
+    })
+    await log.load(0, 2_000, 1)
+    await store.close()
+    return refusals
+  }
+  expect(await world.scheduler.settle(load(), 60_000)).toBe(1)
 })

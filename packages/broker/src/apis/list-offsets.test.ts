@@ -10,6 +10,7 @@ import {
   partitionImage,
   storeUnvalidated,
   type TestBatch,
+  takeDescriptors,
 } from '../partition/testing/replica.ts'
 import { appendProduced } from '../produce/append.ts'
 import { settled } from '../testing/turns.ts'
@@ -197,4 +198,13 @@ test.each([
 ] as const)('rejects a request for %s', async (_what, changes, error) => {
   const { services } = await filled()
   expect((await offsetOf(services, -1, changes))?.errorCode).toBe(errorCodes[error])
+})
+
+test('a lookup by time gets a retriable error while no file descriptor is free', async () => {
+  const { services, partition, damages } = await filled()
+  const free = takeDescriptors(partition)
+  expect((await offsetOf(services, 300))?.errorCode).toBe(errorCodes.KAFKA_STORAGE_ERROR)
+  free()
+  expect(await offsetOf(services, 300)).toMatchObject({ errorCode: 0, offset: 3 })
+  expect(damages).toEqual([])
 })

@@ -3,7 +3,7 @@
 import { type ErrorName, errorCodes, errorNameOf, markerBatch } from '@klamm/protocol'
 import { rawBatch } from '@klamm/protocol/testing'
 import { expect, test } from 'vitest'
-import { batchOf, damage } from '../partition/testing/replica.ts'
+import { batchOf, damage, takeDescriptors } from '../partition/testing/replica.ts'
 import { accessOf, aliceMay } from '../security/authorization/testing/access-of.ts'
 import { ack, ShareBroker, TestMember, topicIds } from './testing/share-broker.ts'
 
@@ -324,4 +324,14 @@ test('the in-flight window shrinks when the broker holds too many unfinished rec
   const { broker, a } = await started([jobs(300)])
   broker.shares.context.usage.unfinishedRecords += 1_000_000
   expect(await a.acquired(300)).toEqual(['0-99 x1'])
+})
+
+test('without a free file descriptor, a fetch fails and counts no delivery', async () => {
+  const { broker, a } = await started([jobs(2)])
+  const free = takeDescriptors(broker.partition())
+  expect(await a.take(9)).toMatchObject({ acquired: [], error: 'KAFKA_STORAGE_ERROR' })
+  free()
+  const next = a.take(9, { maxWaitMs: 1_000 })
+  await broker.pass(0)
+  expect(await next).toMatchObject({ acquired: ['0-1 x1'], offsets: [0, 1] })
 })

@@ -5,6 +5,7 @@ import { seededRandom } from '@klamm/base'
 import { BatchBuilder, type NewRecord, textHeader } from '@klamm/protocol'
 import { rawBatch } from '@klamm/protocol/testing'
 import { expect, test } from 'vitest'
+import { takeDescriptors } from '../partition/testing/replica.ts'
 import { describeSharePartitions } from './describe-share-partitions.ts'
 import { ask } from './testing/ask.ts'
 import { ack, ShareBroker, topicIds } from './testing/share-broker.ts'
@@ -277,4 +278,16 @@ test('a late accept fails if the job has moved to the back-off topic and will ru
   await broker.pass(0)
   expect([written().length, startOffset()]).toEqual([1, 1])
   expect(await a.acknowledge(ack('accept', 0))).toBe('INVALID_RECORD_STATE')
+})
+
+test('a dead letter waits for a free file descriptor, and then has its content', async () => {
+  const { broker, a, written } = await started([jobs(1)], deadLetters)
+  await a.take(1)
+  const free = takeDescriptors(broker.partition())
+  await a.acknowledge(ack('reject', 0))
+  await broker.pass(500)
+  expect(written()).toEqual([])
+  free()
+  await broker.pass(500)
+  expect(written()).toMatchObject([{ value: 'job' }])
 })

@@ -14,6 +14,7 @@ import {
   partitionImage,
   type Replica,
   storeUnvalidated,
+  takeDescriptors,
   topicId,
 } from '../partition/testing/replica.ts'
 import { appendProduced } from '../produce/append.ts'
@@ -252,5 +253,16 @@ test('with default configs, a value goes a week after a tombstone that ends the 
   clock.wallNowMs += 8 * 86_400_000
   expect(await round()).toEqual([...others, '14 bob=v'])
   expect([partition.log.logEndOffset, failures]).toEqual([15, []])
+  await task[Symbol.asyncDispose]()
+})
+
+test('without a free file descriptor, a log is compacted in a later round', async () => {
+  const { partition, task, failures, damages, produce, pass, round } = await compacting()
+  for (let i = 0; i < 3; i++) produce('k', `${i}`)
+  const free = takeDescriptors(partition)
+  await pass()
+  expect([partition.log.cleanEndOffset, failures, damages]).toEqual([0, [], []])
+  free()
+  expect(await round()).toEqual(['1 k=1', '2 k=2'])
   await task[Symbol.asyncDispose]()
 })

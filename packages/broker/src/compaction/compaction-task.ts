@@ -8,6 +8,7 @@ import type { Pacer } from '../background/pacer.ts'
 import { pause } from '../background/pause.ts'
 import { batchTimeOf, withAppendTime } from '../log/core/append-time.ts'
 import type { Partition } from '../partition/partition.ts'
+import { unlessBusy } from '../storage/busy.ts'
 import type { BatchInfo, StoredBatch } from '../storage/segments/segment-store.ts'
 import { type Cleaner, type CleanResult, trackRemainingBatches } from './cleaner.ts'
 import { type CompactionPlan, compactionPlan } from './core/compaction-plan.ts'
@@ -169,8 +170,9 @@ export class CompactionTask implements AsyncDisposable {
   }
 
   /**
-   * Compacts one log. Returns false if the log was truncated or removed meanwhile, or compaction
-   * was disabled. In that case the part already compacted stays valid, and the rest is abandoned.
+   * Compacts one log. Returns false if the log was truncated or removed meanwhile, compaction was
+   * disabled, or no file descriptor was free. In that case the part already compacted stays valid,
+   * and the rest is abandoned.
    */
   async #compact(
     { partition, truncationCount, dirtyOffset, endOffset, recordCount }: Planned,
@@ -183,11 +185,15 @@ export class CompactionTask implements AsyncDisposable {
       if (!settings().isEnabled || log.truncationCount !== truncationCount) return false
       return partitions.get(topicId, partitionIndex) === partition
     }
+    const read = (offset: number, maxBytes: number, owner: BufferOwner): Piece | undefined =>
+      unlessBusy(() =>
+        isSame() ? readPiece(partition, offset, endOffset, maxBytes, owner) : undefined,
+      )
     const keys = new SharedArrayBuffer(KeyOffsets.bytesFor(recordCount))
     for (let offset = dirtyOffset; offset < endOffset; ) {
       const maxBytes = await log.load(offset, pieceBytes, endOffset)
       using owner = new BufferOwner()
-      const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes, owner) : undefined
+      const piece = read(offset, maxBytes, owner)
       if (piece === undefined) return false
       // An aborted record must not supersede the committed value of its key.
       const live = piece.batches.filter((_batch, i) => piece.infos[i]?.isAborted !== true)
@@ -201,7 +207,7 @@ export class CompactionTask implements AsyncDisposable {
     for (let offset = log.logStartOffset; offset < endOffset; ) {
       const maxBytes = await log.load(offset, pieceBytes, endOffset)
       using owner = new BufferOwner()
-      const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes, owner) : undefined
+      const piece = read(offset, maxBytes, owner)
       if (piece === undefined) return false
       const cleaned = await cleaner.clean({
         batches: concatBytes(piece.batches),

@@ -14,6 +14,7 @@ import type { Partition } from '../partition/partition.ts'
 import { batchesOf, type RemoteBlock } from '../partition/remote-log.ts'
 import type { SearchTask, TaskFailure } from '../records/record-tasks.ts'
 import type { RecordWork, RequestBudget } from '../records/record-work.ts'
+import { unlessBusy } from '../storage/busy.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
 
 /** The number of batch index rows that a lookup reads at a time. */
@@ -266,8 +267,8 @@ export class TimestampLookup {
     this.#checkLeader()
     const { logStartOffset, logEndOffset } = this.#partition.log
     const startOffset = Math.max(baseOffset, logStartOffset)
-    const found = this.#partition.read(startOffset, 1, logEndOffset, true)
-    if (found === undefined) throw new KafkaError('KAFKA_STORAGE_ERROR', 'the log is corrupt')
+    const found = unlessBusy(() => this.#partition.read(startOffset, 1, logEndOffset, true))
+    if (found === undefined) throw new KafkaError('KAFKA_STORAGE_ERROR', 'the log cannot be read')
     this.#work.spendInline(readCostBytes + sizeInBytes)
     // Retention or compaction may have removed the requested batch. In that case `found` contains a
     // later batch. End the search at the requested batch's last offset, so that later records

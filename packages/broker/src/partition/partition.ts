@@ -351,7 +351,8 @@ export class Partition {
 
   /**
    * Reads whole batches; see PartitionLog. Returns undefined if the log is corrupt: the replica is
-   * then offline, and the caller should respond with KAFKA_STORAGE_ERROR.
+   * then offline, and the caller should respond with KAFKA_STORAGE_ERROR. Throws if no file
+   * descriptor is free; see `unlessBusy`.
    */
   read(
     fromOffset: number,

@@ -5,7 +5,7 @@ import { pacerOn } from '../testing/pacer.ts'
 import { settled } from '../testing/turns.ts'
 import type { Partition } from './partition.ts'
 import { Scrub } from './scrub.ts'
-import { appendTo, damage, openReplica } from './testing/replica.ts'
+import { appendTo, damage, openReplica, takeDescriptors } from './testing/replica.ts'
 
 const value = 'x'.repeat(100_000)
 
@@ -105,5 +105,15 @@ test('stops reading a replica that is removed during a pass', async () => {
   await pass(10)
   await pass(10)
   expect([reads, failures]).toEqual([[0], []])
+  await scrub[Symbol.asyncDispose]()
+})
+
+test('without a free file descriptor, a log is read in the next pass', async () => {
+  const { partition, reads, damages, failures, scrub, pass } = await scrubbed()
+  const free = takeDescriptors(partition)
+  await pass(1_000)
+  free()
+  await pass(3_600_000)
+  expect([reads, damages, failures]).toEqual([[0], [], []])
   await scrub[Symbol.asyncDispose]()
 })

@@ -4,6 +4,7 @@
 import { BufferOwner } from '@klamm/base'
 import { type Clock, TaskScope } from '@klamm/base/env'
 import type { Pacer } from '../background/pacer.ts'
+import { unlessBusy } from '../storage/busy.ts'
 import type { Partition } from './partition.ts'
 
 export interface ScrubOptions {
@@ -73,7 +74,8 @@ export class Scrub implements AsyncDisposable {
       const endOffset = Math.min(end, log.durableEndOffset)
       if (offset >= endOffset) return
       const owner = new BufferOwner()
-      const result = partition.read(offset, maxBytes, endOffset, true, owner)
+      // Without a free file descriptor, the rest of the log waits for the next pass.
+      const result = unlessBusy(() => partition.read(offset, maxBytes, endOffset, true, owner))
       owner[Symbol.dispose]()
       if (result === undefined || result.nextOffset === offset) return
       offset = result.nextOffset

@@ -37,6 +37,8 @@ export interface CopierOptions {
   /** Undefined while the share partition is not loaded. */
   readonly state: () => SharePartitionState | undefined
   readonly onChange: () => void
+  /** The copier has stopped at a failed read, and must be started again later. */
+  readonly onUnreadable: () => void
 }
 
 /**
@@ -110,7 +112,11 @@ export class RecordCopier {
     const { rangeState, group, partition } = this.#options
     const state = this.#options.state()
     if (state === undefined) return undefined
-    const reader = new ShareLogReader(partition, this.#context.openedBatches, false)
+    let isReadable = true
+    const reader = new ShareLogReader(partition, this.#context.openedBatches, false, () => {
+      isReadable = false
+      this.#options.onUnreadable()
+    })
     const { topicName: topic, topicId, partitionIndex } = partition
     const origin = { groupId: group.id, topic, topicId, partition: partitionIndex }
     const records: FailedShareRecord[] = []
@@ -136,10 +142,10 @@ export class RecordCopier {
         bytes += ('problem' in record ? 0 : record.sizeInBytes) + (range.error?.length ?? 0)
       }
     }
-    // If a read above found corruption, this replica is now offline. Copy nothing in that case,
-    // because another replica has the intact records.
+    // Copy nothing if a read above has failed. A later read, or after corruption another replica,
+    // has the intact records.
     const isOnline = this.#options.state() === state
-    return isOnline && records.length > 0 ? { state, records, signal } : undefined
+    return isOnline && isReadable && records.length > 0 ? { state, records, signal } : undefined
   }
 
   /** Writes dead letters. Like `#reschedule`, returns the reason if the write must be retried. */

@@ -289,6 +289,9 @@ export class ShareFetch {
       }
       const result = share.acquire(member.session.memberId, rest, owner)
       share.group.priorities?.recordFetch(topicName, result?.recordCount ?? 0)
+      // No file descriptor was free. Corruption would also have ended the leadership.
+      if (share.isClosed && share.partition.leader !== undefined)
+        fetched.push({ partition, result: { error: 'KAFKA_STORAGE_ERROR' } })
       if (result === undefined) continue
       limit?.limiter.delivered(result.recordCount, limit.rate, nowMs)
       records += result.recordCount

@@ -11,6 +11,7 @@ import {
 } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
 import { batchesOf, type RemoteBlock } from '../partition/remote-log.ts'
+import { unlessBusy } from '../storage/busy.ts'
 import type { PlannedBatch } from './core/acquisition-plan.ts'
 import { type LogBatch, noKey, noRecord, type ShareLog } from './core/share-inputs.ts'
 import { maxDecodedHeaders, maxParsedBytesPerStep, slicedBatchBytes } from './limits.ts'
@@ -39,12 +40,23 @@ export class ShareLogReader implements ShareLog {
   readonly endOffset: number
   readonly #partition: Partition
   readonly #cache: ParsedBatchCache
+  readonly #onUnreadable: () => void
   #openedBytes = 0
   /** Local offsets that are known to be in memory. */
   #loaded = { from: 0, to: 0 }
   #last: { readonly batch: LogBatch; readonly opened: ParsedBatch | UnreadableBatch } | undefined
 
-  constructor(partition: Partition, cache: ParsedBatchCache, isReadCommitted: boolean) {
+  /**
+   * `onUnreadable` is called if the log is corrupt or no file descriptor is free. The reader's
+   * results then lack records that exist, so the caller must not act on them.
+   */
+  constructor(
+    partition: Partition,
+    cache: ParsedBatchCache,
+    isReadCommitted: boolean,
+    onUnreadable: () => void,
+  ) {
+    this.#onUnreadable = onUnreadable
     this.#partition = partition
     this.#cache = cache
     this.startOffset = partition.startOffset
@@ -103,7 +115,7 @@ export class ShareLogReader implements ShareLog {
 
   /**
    * Returns the bytes of the acquired records, for the ShareFetch response. Some records are
-   * missing from the result if the replica went offline during the read.
+   * missing from the result if `onUnreadable` was called.
    */
   chunks(batches: readonly PlannedBatch[], owner?: BufferOwner): Uint8Array[] {
     const chunks: Uint8Array[] = []
@@ -175,6 +187,8 @@ export class ShareLogReader implements ShareLog {
         return block.bytes.subarray(position, position + sizeInBytes)
       })
     }
-    return partition.read(first, Number.MAX_SAFE_INTEGER, to, true, owner)?.chunks ?? []
+    const found = unlessBusy(() => partition.read(first, Number.MAX_SAFE_INTEGER, to, true, owner))
+    if (found === undefined) this.#onUnreadable()
+    return found?.chunks ?? []
   }
 }

@@ -40,7 +40,7 @@ const deletionIntervalMs = 1_000
 
 /**
  * How often to retry loading the share state while a member is fetching and the share coordinator
- * has no state for this partition yet.
+ * has no state for this partition yet. A copier repeats a failed read at the same interval.
  */
 const reloadIntervalMs = 500
 
@@ -184,7 +184,7 @@ export class SharePartition {
     if (acquired.length === 0) return undefined
     this.#countMemory()
     const chunks = inputs.log.chunks(plan.batches, owner)
-    // If the read found corruption, this share partition is now closed and `chunks` lacks some of
+    // If a read failed, this share partition is now closed and `chunks` lacks some of
     // the acquired records. Send nothing in that case. A client that finds no record at an acquired
     // offset acknowledges the offset as a gap. The broker would then never deliver that record
     // again.
@@ -316,6 +316,7 @@ export class SharePartition {
         group: this.group,
         partition: this.partition,
         state: () => this.store.state,
+        onUnreadable: () => this.#updateAt(this.#context.clock.monotonicMs() + reloadIntervalMs),
         onChange: () => this.scheduleUpdate(),
       })
       if (storage === 'stored') this.#copiers[rangeState].start()
@@ -365,7 +366,10 @@ export class SharePartition {
     const isShort = isShortOfMemory(this.#context)
     const maxRecordLocks = Math.min(config.maxRecordLocks, reducedMaxRecordLocks)
     return {
-      log: new ShareLogReader(this.partition, openedBatches, config.isReadCommitted),
+      // Closing discards what the state has concluded from a failed read. A fetch loads it again.
+      log: new ShareLogReader(this.partition, openedBatches, config.isReadCommitted, () =>
+        this.close(),
+      ),
       rules: isShort ? { ...config, maxRecordLocks } : config,
       isQueue: this.isQueue,
       isForKlamm,

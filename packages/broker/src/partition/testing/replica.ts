@@ -166,3 +166,14 @@ export async function followerFetches(
 function bytesOf(text: string | null): Uint8Array | null {
   return text === null ? null : new TextEncoder().encode(text)
 }
+
+/** Makes `read` fail as if no file descriptor were free, until the result is called. */
+export function takeDescriptors({ log }: Partition): () => void {
+  const read = log.read.bind(log)
+  log.read = () => {
+    throw new StorageError('busy', 'a test says so')
+  }
+  return () => {
+    log.read = read
+  }
+}

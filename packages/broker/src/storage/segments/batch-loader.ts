@@ -3,6 +3,7 @@
 
 import { type BufferOwner, type BufferPool, present, totalBytes } from '@klamm/base'
 import type { CopyResult, ValuePart } from '@klamm/base/env'
+import { unlessBusy } from '../busy.ts'
 import type { BatchIndex } from './batch-index.ts'
 import { loadAt, nextLoad } from './core/load-policy.ts'
 import { pagePart } from './index-file.ts'
@@ -99,7 +100,8 @@ export class BatchLoader {
       if (result === 'copied') return false
       if (!this.#mayWait(index, offset, run.first === 0, result)) return true
       // If the load was evicted, this waits, and so ends the turn's allowance.
-      if (result === 'unknown') this.#options.engine.reads?.copy(partOf(run), oneByte, true)
+      if (result === 'unknown')
+        unlessBusy(() => this.#options.engine.reads?.copy(partOf(run), oneByte, true))
       return false
     })
     const { stop } = selection
