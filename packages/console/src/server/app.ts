@@ -11,7 +11,7 @@ import { checkHost } from '@klamm/http/host'
 import { type Context, Hono, type MiddlewareHandler } from 'hono'
 import { getPath } from 'hono/utils/url'
 import type { ConsoleEnv } from './context.ts'
-import { checkOrigin, rejectChanges, securityHeaders } from './guards.ts'
+import { checkOrigin, rejectChanges, requireTls, securityHeaders } from './guards.ts'
 import { callTimeoutMs } from './limits.ts'
 import { type Arrival, restoreRequest } from './node-request.ts'
 import type { Settings } from './options.ts'
@@ -55,6 +55,7 @@ export class App {
         await next()
       })
       .use('/api/*', checkOrigin(allowedHosts), requireBody)
+      .use('/api/v1/session', requireTls(settings.login !== undefined))
       .route('/api/v1', sessionRoutes(settings, this.#sessions))
       .use('/api/*', this.#authenticate, rejectChanges(settings.readOnly === true))
       .route('/api/v1', apiRoutes(settings, this.#log))

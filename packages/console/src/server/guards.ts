@@ -1,8 +1,10 @@
 // Middleware that protects the console from other web pages and enforces read-only mode.
 
+import { hostNameOf } from '@klamm/base/node'
 import { ApiError } from '@klamm/http/errors'
 import { hostOf } from '@klamm/http/host'
 import type { MiddlewareHandler } from 'hono'
+import { isLoopback } from './options.ts'
 
 const contentSecurityPolicy = [
   "default-src 'none'",
@@ -54,6 +56,24 @@ export function checkOrigin(allowedHosts: readonly string[]): MiddlewareHandler 
       throw new ApiError('INVALID_REQUEST', `Content-Type must be application/json, got '${type}'`)
     }
     await next()
+  }
+}
+
+/**
+ * Refuses logins over plain HTTP beyond loopback. A browser names its page, also in the request for
+ * the session, so it is refused before it shows the form. For a script, the proxy must tell.
+ */
+export function requireTls(hasLogin: boolean): MiddlewareHandler {
+  return async (c, next) => {
+    const page = c.req.header('origin') ?? c.req.header('referer')
+    if (!hasLogin || (page === undefined && c.req.method !== 'POST')) return await next()
+    const scheme = page ?? c.req.header('x-forwarded-proto') ?? c.req.url
+    const host = page === undefined ? hostOf(c) : (page.split('/')[2] ?? '')
+    if (/^https\b/i.test(scheme) || isLoopback(hostNameOf(host))) return await next()
+    const message =
+      `passwords would travel to ${host} in clear text: open the console through a TLS proxy ` +
+      'that sends X-Forwarded-Proto: https, or on localhost through an SSH tunnel'
+    throw new ApiError('FORBIDDEN', message)
   }
 }
 

@@ -3,7 +3,7 @@
 import { ConfigError } from '@klamm/base/env'
 import { listen } from '@klamm/http/listen'
 import { createConsole } from './console.ts'
-import { type ConsoleOptions, settingsOf } from './options.ts'
+import { type ConsoleOptions, isLoopback, settingsOf } from './options.ts'
 
 /** Options of `startConsole`. */
 export interface ConsoleServerOptions extends ConsoleOptions {
@@ -26,8 +26,7 @@ const defaultPort = 9480
 /** Rejects with ConfigError if an option is invalid or the given port is in use. */
 export async function startConsole(options: ConsoleServerOptions): Promise<ConsoleServer> {
   const { host = '127.0.0.1', port, ...rest } = options
-  const isLocal = /^(?:localhost|::1|127(?:\.\d+){3})$/i.test(host)
-  if (!isLocal && settingsOf(rest).login !== undefined && !rest.allowedHosts?.length) {
+  if (!isLoopback(host) && settingsOf(rest).login !== undefined && !rest.allowedHosts?.length) {
     throw new ConfigError(
       `passwords would travel to the console on ${host} in clear text: listen on 127.0.0.1, or ` +
         'put a TLS proxy in front of it and add its name to allowedHosts (--allowed-host)',

@@ -184,6 +184,27 @@ test('logins beyond loopback need the name of a proxy', async () => {
   await expect(startConsole({ cluster, host: '0.0.0.0', port: 0 })).rejects.toThrow('clear text')
 })
 
+test.each([
+  ['POST', 'http://box', { origin: 'http://box' }, 403],
+  ['POST', 'http://box', {}, 403],
+  ['POST', 'http://10.0.0.1', {}, 403],
+  ['POST', 'http://localhost', { origin: 'http://box' }, 403],
+  ['GET', 'http://box', { referer: 'http://box/topics' }, 403],
+  ['GET', 'http://box', {}, 200],
+  ['POST', 'http://box', { origin: 'https://box' }, 200],
+  ['POST', 'http://box', { 'x-forwarded-proto': 'https' }, 200],
+  ['POST', 'https://box', {}, 200],
+  ['POST', 'http://[::1]:9480', { origin: 'http://[::1]:9480' }, 200],
+])('logins need TLS or loopback: %s %s with %j gets %i', async (method, url, given, status) => {
+  await using web = createConsole({ cluster, token: false, allowedHosts: ['box'] })
+  const login = JSON.stringify({ username: 'bob', password: 'secret of bob' })
+  const headers = { 'content-type': 'application/json', ...(given as Record<string, string>) }
+  const init = { method, headers, body: method === 'POST' ? login : null }
+  const response = await web.fetch(new Request(`${url}/api/v1/session`, init))
+  expect(response.status).toBe(status)
+  expect((await response.text()).includes('clear text')).toBe(status === 403)
+})
+
 test('the only super user cannot delete herself', async () => {
   const { body } = await root.request('DELETE', '/users?name=root')
   expect(body.error.message).toContain('No super user')

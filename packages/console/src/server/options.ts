@@ -224,3 +224,7 @@ function loginOf({ broker, cluster, kafka, login }: ConsoleOptions): Settings['l
       'unrestricted access',
   )
 }
+
+export function isLoopback(host: string): boolean {
+  return /^(?:localhost|::1|127(?:\.\d+){3})$/i.test(host)
+}
