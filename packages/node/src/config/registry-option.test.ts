@@ -1,7 +1,8 @@
+import type { ListenerPlan } from '@klamm/broker/config'
 import { expect, test } from 'vitest'
 import { readEnvironment } from '../settings/broker-environment.ts'
 import { brokerSettings } from '../settings/broker-settings.ts'
-import { registryAddress, registryOption } from './registry-option.ts'
+import { planRegistry, registryAddress, registryOption } from './registry-option.ts'
 
 function settingsOf(options: object, variables: Record<string, string> = {}) {
   const environment = readEnvironment(variables)
@@ -38,6 +39,18 @@ test('passwords do not travel to the registry in clear text', () => {
     expect(() => settingsOf({ ...options, users })).toThrow(/in clear text.*behindProxy/)
   const local = settingsOf({ schemaRegistry: { host: '127.0.0.1' }, clients, users })
   expect(local.schemaRegistry?.needsLogin).toBe(true)
+})
+
+test('a SASL_SSL listener must come first to secure the registry', () => {
+  const address = { host: '10.0.0.1', port: 9092, advertised: undefined }
+  const plain = { ...address, name: 'A', protocol: 'SASL_PLAINTEXT' } as const
+  const tls = { ...plain, name: 'B', protocol: 'SASL_SSL', port: 9093 } as const
+  const around = { hasUsers: true, allowUnauthenticated: false, defaultPort: 8081 }
+  const plan = (...listeners: ListenerPlan[]) =>
+    planRegistry({}, { ...around, listeners, config: new Map() })
+  expect(() => plan(plain)).toThrow('Use a SASL_SSL listener')
+  expect(() => plan(plain, tls)).toThrow('List the SASL_SSL listener first')
+  expect(plan(tls, plain)?.listener).toBe('B')
 })
 
 test('the registry has the addresses of the client listener', () => {

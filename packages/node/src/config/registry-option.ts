@@ -90,9 +90,11 @@ export function planRegistry(
   const bound = registryAddress(plan, listeners)
   // An open registry checks passwords too, if the cluster has users.
   if ((needsLogin || hasUsers) && !bound.isTls && !isLoopback(bound.host) && !options.behindProxy) {
+    const hasTls = listeners.some(({ protocol }) => protocol === 'SASL_SSL')
+    const remedy = hasTls ? 'List the SASL_SSL listener first' : 'Use a SASL_SSL listener'
     throw new ConfigError(
-      `schemaRegistry: passwords would travel to ${bound.host} in clear text. Use a SASL_SSL ` +
-        'listener, set schemaRegistry.host to 127.0.0.1, or put a TLS proxy in front of the ' +
+      `schemaRegistry: passwords would travel to ${bound.host} in clear text. ${remedy}, ` +
+        'set schemaRegistry.host to 127.0.0.1, or put a TLS proxy in front of the ' +
         'registry and set schemaRegistry.behindProxy: true (klamm up: --schema-registry-behind-proxy)',
     )
   }
