@@ -1,6 +1,8 @@
 // A restart applies what has changed in `users`, and keeps what was changed at run time.
 
+import { once } from 'node:events'
 import { join } from 'node:path'
+import type { Worker } from 'node:worker_threads'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { startBroker, startCluster } from '@klamm/cluster'
@@ -111,4 +113,40 @@ test('the first declaration that a cluster with users sees undoes no change', as
   }
   await using _third = await start('root:new', 'deleted:1')
   expect(await accepted(port, ...all)).toEqual(['root:new'])
+})
+
+test("a broker that restarts inside its process does not undo another's newer list", async () => {
+  const directory = temporaryDirectory()
+  const port = await freePorts(4)
+  const start = (id: number, mode: 'worker' | 'inline', login: string) =>
+    startBroker({
+      ...common,
+      id,
+      cluster: '4kq2Jt0hQ3GmDq0mVvY0dw',
+      voters: `0@127.0.0.1:${port + 2}`,
+      dataDirectory: join(directory, `${id}`),
+      clients: { listen: `127.0.0.1:${port + id}` },
+      peers: {
+        secret: 'the secret of the brokers in this test',
+        advertise: `127.0.0.1:${port + 2 + id}`,
+      },
+      users: usersOf([login]),
+      mode,
+      env: {},
+    })
+  const threads: Worker[] = []
+  const onThread = (thread: Worker): void => void threads.push(thread)
+  process.on('worker', onThread)
+  await using stale = await start(0, 'worker', 'root:leaked')
+  process.off('worker', onThread)
+  await stale.ready()
+  {
+    await using newer = await start(1, 'inline', 'root:new')
+    await newer.ready()
+  }
+  const restarted = once(process, 'worker')
+  await Promise.all(threads.map(thread => thread.terminate()))
+  await restarted
+  await stale.ready()
+  expect(await accepted(port, 'root:leaked', 'root:new')).toEqual(['root:new'])
 })

@@ -69,6 +69,8 @@ export interface BrokerOptions extends StoresOptions, OptionalTuning {
   readonly firstUsers?: readonly UserCredential[]
   /** The passwords of `firstUsers`. With them, a start applies what has changed since the last. */
   readonly declaredUsers?: readonly DeclaredUser[]
+  /** Called when the cluster has `declaredUsers`. */
+  readonly onUsersApplied?: (() => void) | undefined
   /**
    * The host and port at which brokers on other hosts reach this broker. Omitted if the
    * inter-broker network needs only a broker id to connect.

@@ -28,6 +28,8 @@ export interface UserDeclarationOptions {
   readonly image: () => MetadataImage
   /** Whether the metadata includes all that was committed before the start. */
   readonly isOpen: () => boolean
+  /** Called when the cluster has the declaration. */
+  readonly onApplied?: (() => void) | undefined
   readonly onFailure: (error: unknown) => void
 }
 
@@ -61,7 +63,9 @@ export class UserDeclaration implements MetadataPublisher, AsyncDisposable {
     if (storedDeclaration(before) !== storedDeclaration(after)) this.#changed.notify()
     if (this.#hasBegun || !isOpen()) return
     this.#hasBegun = true
-    this.#scope.spawn(this.name, signal => this.#apply(signal).finally(this.#tried.resolve))
+    this.#scope.spawn(this.name, signal =>
+      this.#apply(signal).then(this.#options.onApplied).finally(this.#tried.resolve),
+    )
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -19,6 +19,8 @@ export interface HostThreadData {
   readonly exitState: ExitState
   /** Whether the application has the option `beforeTakeOver`. */
   readonly asksBeforeTakeOver: boolean
+  /** A copy of `HostBrokerOptions.declaredIn`. */
+  readonly declaredIn: Set<string>
 }
 
 /** The `workerData` of a node's worker thread. */
@@ -87,6 +89,8 @@ export type FromNode =
   | { readonly kind: 'registryPort'; readonly port: number }
   /** See `Broker.onHandOverDue`. */
   | { readonly kind: 'handOverDue'; readonly isDue: boolean }
+  /** See `HostBrokerOptions.declaredIn`. */
+  | { readonly kind: 'usersApplied'; readonly clusterId: string }
   /** See `Quorum.onCutOff`. */
   | { readonly kind: 'cutOff'; readonly isCutOff: boolean }
   /**

@@ -9,7 +9,7 @@ import { exitLimitsMs, setExitState } from './exit-stop.ts'
 import { type NodeParent, type ServedBroker, serveParent } from './serve-parent.ts'
 
 export function runHost(parent: NodeParent, data: HostThreadData): Promise<void> {
-  const { host, exitState, asksBeforeTakeOver } = data
+  const { host, exitState, asksBeforeTakeOver, declaredIn } = data
   const log = nodeLogger(host, parent.log)
   const exiting = new AbortController()
   const starting = HostBroker.start(received(host, parent), {
@@ -17,6 +17,13 @@ export function runHost(parent: NodeParent, data: HostThreadData): Promise<void>
     mode: 'worker',
     signal: exiting.signal,
     beforeTakeOver: asksBeforeTakeOver ? takeOverQuestion(parent) : undefined,
+    declaredIn: {
+      has: clusterId => declaredIn.has(clusterId),
+      add(clusterId) {
+        declaredIn.add(clusterId)
+        parent.post({ kind: 'usersApplied', clusterId })
+      },
+    },
   })
   const onEnded = (): void => setExitState(exitState, 'idle')
   setExitState(exitState, 'running')

@@ -29,6 +29,8 @@ export interface HostEvents {
   readonly onCutOff: (isCutOff: boolean) => void
   /** See `HostBrokerOptions`. */
   readonly beforeTakeOver: (() => Promise<string | undefined>) | undefined
+  /** See `HostBrokerOptions`. Outlasts the broker. */
+  readonly declaredIn: Set<string>
   /** See `ExitingThread.onUnfinished`. Nothing asynchronous runs afterwards. */
   readonly onUnfinishedExit: () => void
   /** Called once if the broker crashes, after it has released its ports and its directory. */
@@ -68,7 +70,12 @@ function startThread(host: BrokerSettings, events: HostEvents): SafeWorker {
   const worker = new SafeWorker(threadEntry(), {
     ...launchOptions('thread'),
     ...threadLimits({ bytes: host.memoryBytes, mode: 'worker', brokerCount: 1 }),
-    workerData: { host: sendable(host), exitState, asksBeforeTakeOver } satisfies HostThreadData,
+    workerData: {
+      host: sendable(host),
+      exitState,
+      asksBeforeTakeOver,
+      declaredIn: events.declaredIn,
+    } satisfies HostThreadData,
     name: `klamm broker ${host.brokerId ?? ''}`.trim(),
   })
   const send = (message: ToNode): void => worker.send(message)
@@ -104,6 +111,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
     if (message.kind === 'ids') events.onIds(message.ids)
     if (message.kind === 'registryPort') events.onRegistryPort(message.port)
     if (message.kind === 'handOverDue') events.onHandOverDue(message.isDue)
+    if (message.kind === 'usersApplied') events.declaredIn.add(message.clusterId)
     if (message.kind === 'cutOff') events.onCutOff(message.isCutOff)
     if (message.kind !== 'state') return
     asked?.resolve(message.state)
@@ -166,7 +174,8 @@ async function inline(settings: BrokerSettings, events: HostEvents): Promise<Hos
     fields: settings.brokerId === undefined ? {} : { broker: settings.brokerId },
     destination: { write: events.onLog },
   })
-  const broker = await HostBroker.start(settings, { log, beforeTakeOver: events.beforeTakeOver })
+  const { beforeTakeOver, declaredIn } = events
+  const broker = await HostBroker.start(settings, { log, beforeTakeOver, declaredIn })
   broker.onIds(events.onIds)
   broker.onRegistryPort(events.onRegistryPort)
   broker.onHandOverDue(events.onHandOverDue)

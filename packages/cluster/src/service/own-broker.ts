@@ -70,6 +70,7 @@ export class OwnBroker implements BrokerView {
   #isHandOverDue = false
   /** Whether a single instance has crashed with writes that only its restart can upload. */
   #isUploadDue = false
+  readonly #declaredIn = new Set<string>()
 
   constructor(options: OwnBrokerOptions) {
     const { settings, inherited, onLog, onLost } = options
@@ -219,6 +220,7 @@ export class OwnBroker implements BrokerView {
         if (isCutOff !== (this.#status.isCutOff === true)) this.#update({ isCutOff })
       },
       beforeTakeOver: this.#options.beforeTakeOver,
+      declaredIn: this.#declaredIn,
       onUnfinishedExit: () => {
         const problem = 'data that the other instances or its backup may lack'
         this.#options.log.error(`the process exits with ${problem}: keep its data directory`)

@@ -61,6 +61,11 @@ export interface HostBrokerOptions extends PeerNetworkOptions {
   readonly mode?: MemoryPlacement['mode']
   /** See `BrokerOptions` of `startBroker`. Resolves with the problem, if it has failed. */
   readonly beforeTakeOver?: (() => Promise<string | undefined>) | undefined
+  /**
+   * The ids of the clusters to which this process has applied `users`. The process has read the
+   * list only once, so applying it again could undo the newer list of another broker.
+   */
+  readonly declaredIn?: { has(clusterId: string): boolean; add(clusterId: string): void }
 }
 
 /** A broker's ids, which it has from its settings, its data directory or the controller. */
@@ -468,8 +473,7 @@ async function membershipOf(
   const opener =
     (storage?: StorageEngine): OpenMember =>
     async ({ beforeStart, notices: own, ...place }, peers, brokerLog) => {
-      const firstUsers = await newUsers(settings.users, systemSecrets())
-      const node = { ...nodeOptions(settings, place, mode), firstUsers }
+      const node = await nodeOptions(settings, place, options)
       const probePeers = proberOf(settings, place, sockets)
       const notices = () => withHost(own?.() ?? [])
       const hooks = {
@@ -479,6 +483,7 @@ async function membershipOf(
         certificates,
         probePeers,
         recoveryHost: recovery.host(),
+        onUsersApplied: () => options.declaredIn?.add(place.clusterId),
       }
       const env = { peers, clients: peers.clients, log: brokerLog, ...hooks }
       const broker = await openNode(node, env, onFailure, storage)
@@ -594,17 +599,18 @@ async function checkPortsAreFree({ listeners }: BrokerSettings): Promise<void> {
   }
 }
 
-function nodeOptions(
+async function nodeOptions(
   settings: BrokerSettings,
   place: Place,
-  mode: MemoryPlacement['mode'],
-): NodeOptions {
+  { mode = 'inline', declaredIn }: HostBrokerOptions,
+): Promise<NodeOptions> {
   const { listeners, peers, dataDirectory } = settings
   return {
     ...place,
     zone: settings.zone ?? `broker-${place.brokerId}`,
     listeners,
-    declaredUsers: settings.users,
+    firstUsers: await newUsers(settings.users, systemSecrets()),
+    declaredUsers: declaredIn?.has(place.clusterId) ? [] : settings.users,
     peerEndpoint: peers.advertised,
     dataDirectory,
     durability: settings.durability,

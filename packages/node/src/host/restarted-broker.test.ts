@@ -63,3 +63,12 @@ test('a stop during which the disk fails is not clean', async () => {
   const { broker } = await failing(async () => fake(), { failure, stop })
   expect(await broker.stop(0)).toMatchObject({ problem: expect.stringContaining('has failed') })
 })
+
+test('the new broker knows where the failed one has applied its users', async () => {
+  const { broker, restarting } = await failing(async () => fake())
+  await restarting()
+  const [first, second] = vi.mocked(HostBroker.start).mock.calls.map(call => call[1].declaredIn)
+  first?.add('cluster')
+  expect(second?.has('cluster')).toBe(true)
+  await broker.stop(0)
+})

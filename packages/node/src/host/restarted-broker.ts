@@ -25,7 +25,7 @@ export class RestartedBroker {
     onFailure: (error: unknown) => void,
   ) {
     this.#settings = settings
-    this.#options = options
+    this.#options = { ...options, declaredIn: new Set<string>() }
     this.#onFailure = onFailure
   }
 

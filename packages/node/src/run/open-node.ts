@@ -65,6 +65,7 @@ interface LauncherEnv extends ProcessNetworks, Pick<BrokerOptions, 'probePeers' 
   readonly expiryClock?: Clock
   readonly lease?: BrokerOptions['lease']
   readonly beforeStart?: BrokerOptions['beforeStart']
+  readonly onUsersApplied?: BrokerOptions['onUsersApplied']
   readonly notices?: BrokerOptions['notices']
   /** Has those of the peer network, and gets those of the listeners. */
   readonly certificates?: LoadedCertificates
@@ -184,6 +185,7 @@ function hooksOf(env: LauncherEnv, loaded: LoadedCertificates) {
     beforeStart,
     certificates,
     notices,
+    onUsersApplied: env.onUsersApplied,
   }
 }
 

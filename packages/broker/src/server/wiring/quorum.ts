@@ -88,9 +88,18 @@ export function createUserDeclaration(
   { env, options, image, later, onFailure }: WiringContext,
   controller: ControllerChannel,
 ): UserDeclaration {
-  const { declaredUsers: users = [], firstUsers: credentials = [] } = options
+  const { declaredUsers: users = [], firstUsers: credentials = [], onUsersApplied } = options
   const isOpen = (): boolean => later.startGate.isOpen
-  return new UserDeclaration({ env, users, credentials, controller, image, isOpen, onFailure })
+  return new UserDeclaration({
+    env,
+    users,
+    credentials,
+    controller,
+    image,
+    isOpen,
+    onApplied: onUsersApplied,
+    onFailure,
+  })
 }
 
 export function createPeerMonitor(
