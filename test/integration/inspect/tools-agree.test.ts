@@ -240,7 +240,7 @@ test('records in and behind transactions are counted and marked, and markers are
     expect(committed.err).toMatch(heldBack)
     expect(committed.out).not.toMatch(/aborted|open/)
     const all = await cli(`consume ${topic} --exit --from start --isolation-level read_uncommitted`)
-    expect(all.out).toMatch(/^aborted$[^]*^open$/m)
+    expect(all.out).toMatch(/^aborted$.*^open$/ms)
     for (const from of ['oldest', 'newest']) {
       const { items } = await web.get(`/topics/${topic}/messages`, { from, uncommitted: true })
       const marked = items.flatMap((each: { transaction?: string; value: { text: string } }) =>

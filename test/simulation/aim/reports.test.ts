@@ -83,7 +83,11 @@ test('a handler that gets its work only after the faults is a gap', async () => 
   const late = async (world: Simulation): Promise<void> => {
     world.program('mailer', async ({ client }) => {
       const consumer = client().consumer({ groupId: 'mail', topics: ['t'], fromBeginning: true })
-      await consumer.run({ eachMessage: () => void (isRead = true) })
+      await consumer.run({
+        eachMessage() {
+          isRead = true
+        },
+      })
     })
     let isRead = false
     await shop(world)
