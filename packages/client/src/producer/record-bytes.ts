@@ -29,7 +29,7 @@ export function fieldBytes<T>(
   if (encoded !== undefined) return encoded
   if (data instanceof Uint8Array) {
     if (serializer !== undefined && returnsNewBytes(serializer)) return data
-    return onBorrowed(data, data !== value)
+    return onBorrowed(data, !Object.is(data, value))
   }
   const { topic, field } = context
   const problem =
