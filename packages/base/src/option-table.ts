@@ -27,8 +27,10 @@ const clients = {
   'producer.send': 'topic messages acks compression | signal',
   'producer.sendBatch': 'topicMessages acks compression | signal',
   'topicMessages of producer.sendBatch': 'topic messages',
-  // Also the argument of `enqueue`, and a copy of a consumed message that is passed on.
-  'a message': `key value headers partition timestamp topic acks compression offset leaderEpoch deliveryCount`,
+  // Also the argument of `enqueue`, and a copy of a consumed message that is passed on. The
+  // names from `attributes` on are those of a message of KafkaJS.
+  'a message': `key value headers partition timestamp topic acks compression offset leaderEpoch
+    deliveryCount attributes size crc magicByte batchContext isControlRecord`,
   'producer.transaction': 'signal',
   'producer.beginTransaction': 'signal',
   'producer.flush': 'signal',
@@ -257,7 +259,15 @@ export const optionTable = {
 export type Call = keyof typeof optionTable
 
 /** These are accepted, but no message offers them: they have no effect, or are not for users. */
-export const unlistedOptions: readonly string[] = ['defaults', 'env']
+export const unlistedOptions: readonly string[] = [
+  'defaults',
+  'env',
+  'attributes',
+  'crc',
+  'magicByte',
+  'batchContext',
+  'isControlRecord',
+]
 
 /**
  * Their argument may be an instance of a class, which has fields of its own: an object with a

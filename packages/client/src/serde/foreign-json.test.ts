@@ -21,6 +21,7 @@ test.for([
   ['a coerced number, as asked', z.coerce.number(), id, Number(id)],
   ['no schema', undefined, '{"id":9007199254740993}', { id: 9007199254740993n }],
   ["JavaScript's own numbers", undefined, `[${2 ** 60},${1 / 3e4}]`, [2 ** 60, 1 / 3e4]],
+  ['long exponents in range', undefined, '[1e+308,5e-324,0e999]', [1e308, 5e-324, 0]],
   ['all digits of a double', undefined, (0.1).toFixed(25), 0.1],
   ['digits in a string', z.string(), `"\\": ${id}"`, `": ${id}`],
   ['an ignored field', z.object({}), `{"a":${id},"b":${price}}`, {}],
@@ -46,6 +47,9 @@ test.for([
   [z.number().transform(String), id, 'expected number, received bigint'],
   [z.number(), price, 'expected number, received string'],
   [undefined, `{"a":[${price}]}`, 'a.0 has more digits than a number holds'],
+  [undefined, '1e999', 'it has more digits'],
+  [undefined, '{"a":-1.5E+999}', 'a has more digits'],
+  [z.array(z.number()), '[1e-999]', 'expected number, received string'],
   [undefined, '"é"', 'not UTF-8'],
   [undefined, `${'['.repeat(600)}${id}${']'.repeat(600)}`, 'nested more than 500'],
 ] as const)('a value that would change is an error: case %#', ([schema, text, problem]) => {

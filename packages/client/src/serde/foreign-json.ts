@@ -28,6 +28,7 @@ const maxDepth = 500
 const integer = /^-?\d{1,4096}$/
 const manyDigits = new RegExp('[\\d.]'.repeat(16))
 const mayBeLong = /(?:^|[\s:,[])-?(?:\d{16}|(?!0\.0)[\d.]{20})/
+const longExponent = /\d[eE][-+]?\d{3,}(?:[\s,\]}]|$)/
 
 /** Also returns the text, if a number in it may have been rounded. */
 export function parseJson(bytes: Uint8Array): [unknown, string?] {
@@ -35,7 +36,8 @@ export function parseJson(bytes: Uint8Array): [unknown, string?] {
   const text = strictText(bytes)
   const value = parseText(text)
   // The first test is much faster, because it has no quantifier.
-  return manyDigits.test(text) && mayBeLong.test(text) ? [value, text] : [value]
+  const mayBeRounded = (manyDigits.test(text) && mayBeLong.test(text)) || longExponent.test(text)
+  return mayBeRounded ? [value, text] : [value]
 }
 
 /** Throws if the bytes are not UTF-8. */
@@ -124,13 +126,16 @@ function isObject(value: unknown): value is Record<string, unknown> {
 
 function isLong(digits: string): boolean {
   if (/^-?\d+$/.test(digits)) return !Number.isSafeInteger(Number(digits))
-  return /[1-9]\d{16}0*[1-9]/.test(digits.replace(/\.|e.*/gi, ''))
+  const [significand, size] = [digits.replace(/\.|e.*/gi, ''), Math.abs(Number(digits))]
+  const isOutOfRange = size === Infinity || (size === 0 && /[1-9]/.test(significand))
+  return isOutOfRange || /[1-9]\d{16}0*[1-9]/.test(significand)
 }
 
 /** Compares the value with a copy in which the long numbers are strings. */
 function placesIn(value: unknown, text: string): Place[] {
-  const quoted = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\de]{16,}/gi, token =>
-    token[0] !== '"' && isLong(token) ? `"${token}"` : token,
+  const quoted = text.replace(
+    /"[^"\\]*(?:\\.[^"\\]*)*"|[-+.\de]{16,}|-?[\d.]+e[-+]?\d{3,}/gi,
+    token => (token[0] !== '"' && isLong(token) ? `"${token}"` : token),
   )
   const places: Place[] = []
   const visit = (own: object, copy: object, parent: number, depth: number): void => {

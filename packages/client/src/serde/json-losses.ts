@@ -66,8 +66,18 @@ function lostInstance(value: object): string | undefined {
   if (types.isDate(value)) return Number.isNaN(value.getTime()) ? 'an invalid Date' : undefined
   if (hasJsonForm(value)) return undefined
   const tag = Object.prototype.toString.call(value).slice('[object '.length, -1)
-  const isLost = /^(?:Error|Map|Set)$/.test(tag) || (tag !== 'Object' && !Object.keys(value).length)
+  if (tag === 'Object') return isOpaque(value) ? 'an instance without public fields' : undefined
+  const isLost = /^(?:Error|Map|Set)$/.test(tag) || !Object.keys(value).length
   return isLost ? `an instance of ${tag}` : undefined
+}
+
+/**
+ * Whether it is an instance that has at most private fields and getters. Does not compare with
+ * `Object`, of which each realm has its own.
+ */
+export function isOpaque(value: object): boolean {
+  const isInstance = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) !== null
+  return isInstance && !Array.isArray(value) && Object.keys(value).length === 0
 }
 
 function inside(key: string | number, loss: Loss): Loss {

@@ -4,16 +4,21 @@
 import { Buffer } from 'node:buffer'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { isChanged, parseJson, withExactNumbers } from './foreign-json.ts'
-import { hasJsonForm, lossIn, refuseLosses } from './json-losses.ts'
+import { hasJsonForm, isOpaque, lossIn, refuseLosses } from './json-losses.ts'
 import { needsPlainJson, plainJson, validatePlainJson } from './plain-json.ts'
 import type { Serde, SerdeContext } from './serde.ts'
-import { outputOf, type Validate, validateParsed } from './validation.ts'
+import { outputOf, pathOf, tryValidating, type Validate, validateParsed } from './validation.ts'
+
+type Path = readonly string[]
 
 /**
  * A value that differs from JSON only by `toJSON`, as with a Date, is read back until this many
  * have passed. Nothing is lost in such a value, and a schema that cannot read it says so.
  */
 const checkedValues = 100
+
+/** The group ends after 64 bytes. No string matches, because its quotes are escaped. */
+const longBuffer = /(\{"type":"Buffer","data":\[(?:\d+,){63}\d+),[\d,]+(?=\]\})/g
 
 /**
  * JSON without validation: `T` is not checked at run time. A Date arrives as a string, and an
@@ -38,10 +43,18 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
     serialize(value, context) {
       const output = outputOf(schema['~standard'].validate(value))
       if (value === undefined || isJson(value)) return stringify(value, context)
-      const isTrusted = passed >= checkedValues && !needsPlainJson(value) && !lossIn(value)
-      if (isTrusted) return stringify(value, context)
-      const text = isOfQueue(context) ? stringify(value, context) : plainJson(value)
-      checkReadBack(schema, text, output, context)
+      const isSpecial = needsPlainJson(value)
+      const text = isSpecial && !isOfQueue(context) ? plainJson(value) : stringify(value, context)
+      if (passed >= checkedValues && !isSpecial && !lossIn(value)) return text
+      // Whether a Buffer arrives may depend on the fields beside it, so each value is checked. Its
+      // first bytes show that, unless the schema rejects them.
+      const sample = text.replace(longBuffer, '$1')
+      try {
+        checkReadBack(schema, sample, output, context)
+      } catch (error) {
+        if (sample.length === text.length) throw error
+        checkReadBack(schema, text, output, context)
+      }
       passed += 1
       return text
     },
@@ -79,9 +92,33 @@ function checkReadBack(
       `after JSON, the schema rejects it (${(cause as Error).message}); ${advice}`,
     )
   }
-  const path = changedPath(output, read)
+  const dates: Path[] = []
+  const path = changedPath(output, read, [], dates) ?? expectedDate(text, dates, validate, context)
   if (path === undefined) return
   throw new TypeError(`JSON changes the type of ${path.join('.') || 'the value'}; ${advice}`)
+}
+
+/**
+ * `dates` arrive as strings. That is ordinary where the schema takes anything, even a symbol. So
+ * this finds one whose type the schema names, as in a union of Date and string.
+ */
+function expectedDate(
+  text: string,
+  dates: readonly Path[],
+  validate: Validate,
+  context: SerdeContext,
+): Path | undefined {
+  if (dates.length === 0) return undefined
+  const root = { value: parse(Buffer.from(text), context, validate) }
+  for (const path of dates) {
+    let [parent, key]: [Record<string, unknown>, string] = [root, 'value']
+    for (const next of path) [parent, key] = [Object(parent[key]), next]
+    // A transform may have moved it.
+    if (Object.hasOwn(parent, key) && typeof parent[key] === 'string') parent[key] = Symbol('any')
+  }
+  const result = tryValidating(() => validate(root.value))
+  const issue = 'then' in result ? undefined : result.issues?.[0]
+  return issue && pathOf(issue)
 }
 
 /** Global, because the serde may come from another copy of this package than the queue. */
@@ -111,22 +148,25 @@ function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1)
 }
 
-function changedPath(written: unknown, read: unknown): string[] | undefined {
-  if (typeof written === 'bigint' && typeof read !== 'bigint') return []
-  if (written !== null && read === null) return []
-  if (typeof written === 'function' && read === undefined) return []
+/** Adds the Dates that are read as strings to `dates`. */
+function changedPath(written: unknown, read: unknown, at: Path, dates: Path[]): Path | undefined {
+  if (typeof written === 'bigint' && typeof read !== 'bigint') return at
+  if (written !== null && read === null) return at
+  if (written !== undefined && written !== null && read === undefined) return at
   if (typeof written !== 'object' || written === null) return undefined
+  if (typeof read === 'string' && tagOf(written) === 'Date') dates.push(at)
   // As without a schema, a Date under `z.unknown()` arrives as a string.
   if (hasJsonForm(written) && !ArrayBuffer.isView(written)) return undefined
-  if (tagOf(written) !== tagOf(read)) return []
+  if (tagOf(written) !== tagOf(read)) return at
   if (written instanceof Set || written instanceof Map) {
-    return changedPath([...written], [...(read as Iterable<unknown>)])
+    return changedPath([...written], [...(read as Iterable<unknown>)], at, dates)
   }
   // The instance that a transform has made may have cycles.
   if (!Array.isArray(read) && Object.getPrototypeOf(read) !== Object.prototype) return undefined
+  if (isOpaque(written)) return at
   for (const [key, member] of Object.entries(Array.isArray(written) ? [...written] : written)) {
-    const path = changedPath(member, Reflect.get(read as object, key))
-    if (path !== undefined) return [key, ...path]
+    const path = changedPath(member, Reflect.get(read as object, key), [...at, key], dates)
+    if (path !== undefined) return path
   }
   return undefined
 }

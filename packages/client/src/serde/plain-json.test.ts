@@ -1,6 +1,7 @@
 // Tests `json(schema)` on a topic with the values that JSON lacks.
 
 import { Buffer } from 'node:buffer'
+import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
 import { json } from './json.ts'
@@ -51,7 +52,15 @@ test('a record whose contents were lost, or that is malformed, stays an error', 
   expect(() => read(z.object({ at: z.date(), n: z.number() }), `{"at":${time}}`)).toThrow(/^n: /)
 })
 
+class Secret {
+  readonly #n = 1
+  get n(): number {
+    return this.#n
+  }
+}
+
 const losses = [
+  new Secret(),
   new Set([1]),
   new Map([[1, 2]]),
   /a/,
@@ -79,6 +88,42 @@ test('a Date, an instance and a missing property are ordinary', () => {
     readonly x = 1
     readonly move = (): void => {}
   }
-  const value = { at, point: new Point(), none: undefined, half: '\ud800' }
+  const empty = [Object.create(null), runInNewContext('({})'), runInNewContext('[]')]
+  const value = { at, point: new Point(), none: undefined, half: '\ud800', empty }
   expect(json().serialize(value, context)).toBe(JSON.stringify(value))
+  expect(json(z.unknown()).serialize(empty, context)).toBe('[{},{},[]]')
+})
+
+test('a getter that the schema reads is not lost', () => {
+  const serde = json(z.object({ n: z.number().optional() }))
+  expect(() => serde.serialize(new Secret(), context)).toThrow('the type of n;')
+})
+
+test('a Date is not sent where the schema names it, but would read a string', () => {
+  const either = z.union([z.date(), z.string()])
+  const serde = json(z.object({ any: z.unknown(), at: z.date(), list: z.array(either) }))
+  const send = (item: Date | string) => serde.serialize({ any: { at }, at, list: [item] }, context)
+  expect(() => send(at)).toThrow('the type of list.0;')
+  expect(send('soon')).toContain('soon')
+  expect(() => json(either).serialize(at, context)).toThrow('the type of the value;')
+  expect(json(either.transform(each => new Date(each))).serialize(at, context)).toBe(time)
+})
+
+test('only the start of a Buffer is read back, unless the schema needs all of it', () => {
+  const body = Buffer.alloc(1000, 7)
+  const lengths: number[] = []
+  const file = z.instanceof(Buffer).refine(({ length }) => lengths.push(length))
+  const serde = json(
+    z.discriminatedUnion('is', [
+      z.object({ is: z.literal('file'), body: file }),
+      z.object({ is: z.literal('whole'), body: file.refine(({ length }) => length === 1000) }),
+      z.object({ is: z.literal('any'), body: z.unknown() }),
+    ]),
+  )
+  for (let i = 0; i < 101; i++) serde.serialize({ is: 'file', body }, context)
+  expect(lengths.slice(-2)).toEqual([1000, 64])
+  for (const is of ['file', 'whole'] as const) {
+    expect(serde.serialize({ is, body }, context)).toBe(JSON.stringify({ is, body }))
+  }
+  expect(() => serde.serialize({ is: 'any', body }, context)).toThrow('the type of body;')
 })

@@ -14,6 +14,7 @@ import {
   formatValue,
   mustBe,
 } from '../../option-checks.ts'
+import { loneSurrogate } from '../../serde/owned.ts'
 import { inMs, msOf } from '../common/durations.ts'
 import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs, yearMs } from '../common/limits.ts'
 import { checkHeaders } from '../payloads/job-headers.ts'
@@ -222,6 +223,8 @@ export function checkJobOptions(options: JobOptions): void {
   if (group !== undefined) checkLabel('group', group)
   if (key !== undefined) checkLabel('key', key)
   if (jobId !== undefined) checkLabel('jobId', jobId)
+  if (key?.isWellFormed() === false) throw invalid(`key is ${loneSurrogate}`)
+  if (jobId?.isWellFormed() === false) throw invalid(`jobId is ${loneSurrogate}`)
   if (jobId?.startsWith(schedulerPrefix)) {
     throw invalid(`jobId must not start with '${schedulerPrefix}', got ${formatValue(jobId)}`)
   }
