@@ -59,7 +59,7 @@ test.each(['007', '1e3', '0x1F', '1.50', 'True', '12345678901234567890'])(
   'the password %s is read as written',
   password => {
     const { users, config } = readBrokerFile(
-      `${broker}users: [{ name: 1, password: ${password} }]\n` +
+      `${broker}allowUnauthenticated: true\nusers: [{ name: 1, password: ${password} }]\n` +
         `config: { ssl.key.password: ${password} }`,
     )
     expect(users).toEqual([{ name: '1', password }])

@@ -407,8 +407,10 @@ export function environmentNames(path: string, without?: ReadonlySet<string>): s
  */
 function isIncomplete(directory: string): boolean {
   const file = join(directory, 'data.mdb')
+  // Without this file, the folder may be somebody else's.
+  if (!existsSync(file)) return false
   if (existsSync(join(directory, spareFile))) return true
-  if (!existsSync(file) || existsSync(join(directory, createdMarkerFile))) return false
+  if (existsSync(join(directory, createdMarkerFile))) return false
   return corruptionReasonOf(file) !== undefined
 }
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
-import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { StorageEngine } from '@klamm/base/env'
@@ -170,6 +170,13 @@ test('removes an environment on a reused file if its creation never became durab
   await rename(join(directory, 'b', 'born'), join(directory, 'b', 'spare'))
   expect(open(directory).list()).toEqual(['a'])
   expect(existsSync(join(directory, 'b'))).toBe(false)
+})
+
+test("somebody else's folder stays, although it has an entry named spare", async () => {
+  const directory = temporaryDirectory()
+  await mkdir(join(directory, 'garage', 'spare'), { recursive: true })
+  expect(open(directory).list()).toEqual([])
+  expect(existsSync(join(directory, 'garage', 'spare'))).toBe(true)
 })
 
 test('a spare file survives a restart, unless a crash has left it incomplete', async () => {
