@@ -239,6 +239,24 @@ test(
   }),
 )
 
+test.each(['continue', 'break', 'accept'])(
+  "after its signal aborts, a share consumer's loop gives back an undecided message: %s",
+  ending =>
+    scene([['a']], async ({ kafka, sleep }) => {
+      const stop = new AbortController()
+      for await (const message of kafka.shareConsumer(base).messages({ signal: stop.signal })) {
+        stop.abort()
+        await sleep(50)
+        if (ending === 'accept') await message.accept()
+        if (ending === 'break') break
+      }
+      const counts: number[] = []
+      void kafka.shareConsumer(base).run({ eachMessage: each => counts.push(each.deliveryCount) })
+      await sleep(20_000)
+      expect(counts).toEqual(ending === 'accept' ? [] : [1])
+    })(),
+)
+
 test(
   'a handler or loop that hangs is reported once, and a busy one is not',
   scene([['hang', ...'abcdefgh']], async ({ kafka, sleep, warnings }) => {

@@ -81,7 +81,8 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   /**
    * Iterates over messages, one at a time. If the loop body does not acknowledge a message itself,
    * the message is accepted when the loop requests the next one, or released when the loop exits.
-   * Exiting the loop also closes the consumer.
+   * Exiting the loop also closes the consumer. Once `signal` has aborted, such a message is always
+   * released, and the delivery does not count as an attempt.
    */
   async *messages(options: SignalOptions = {}): AsyncGenerator<ShareMessage<K, V>, void> {
     checkOptions('shareConsumer.messages', options)
@@ -108,7 +109,8 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       } finally {
         // `release` rejects if the body of the application's `for await` loop has already
         // acknowledged the message in another way.
-        if (isLeaving) message.release().catch(() => {})
+        const isAborted = signal?.aborted === true
+        if (isLeaving || isAborted) message.release({ attempted: !isAborted }).catch(() => {})
         const closed = isLeaving ? this.close() : undefined
         done()
         await closed
