@@ -1,22 +1,42 @@
 // The checks that the options of all clients are made of. Each throws ERR_INVALID_ARGUMENT with the
 // option's name, its rule and the value received, so none of them is for a secret.
 
-import { type Call, type Listed, unknownOptionOf } from '@klamm/base/options'
+import { type Call, type Listed, optionNamesOf, unknownOptionOf } from '@klamm/base/options'
 import { invalid, type KafkaError } from './errors.ts'
 
-/** Throws for an option that `call` does not have. */
+/** The boolean options. The string 'false', as from an environment variable, would mean true. */
+const flags: ReadonlySet<string> = new Set(
+  `abortHandlers allowAutoTopicCreation allowKeylessReordering allowQueueTopics attempted autoAccept
+  autoCommit deleted dryRun eachBatchAutoResolve failFast idempotent ifNotExists includeAutopilot
+  includeDocumentation includeFenced includeInternal includeSynonyms permanent renewLocks
+  requireStable validateOnly waitForLeaders`.split(/\s+/),
+)
+
+function nonBooleanOf(call: Call, options: unknown): string | undefined {
+  if (typeof options !== 'object' || options === null) return undefined
+  for (const name in options) {
+    const value: unknown = flags.has(name) ? Reflect.get(options, name) : undefined
+    if (value === undefined || typeof value === 'boolean') continue
+    // An instance of a class may have such a field for its own use.
+    if (!optionNamesOf(call).includes(name)) continue
+    return `${name} must be true or false, got ${formatValue(value)}`
+  }
+  return undefined
+}
+
+/** Throws for an option that `call` does not have, and for a boolean one of another type. */
 export function checkOptions<C extends Call, Options extends object>(
   call: C,
   options: Listed<C, Options> | undefined,
   last?: object,
 ): void {
-  const problem = unknownOptionOf(call, options, last)
+  const problem = unknownOptionOf(call, options, last) ?? nonBooleanOf(call, options)
   if (problem !== undefined) throw invalid(problem)
 }
 
 /** `checkOptions` for a method that returns a promise, but is not `async`. */
 export function refusal(call: Call, first: unknown, last?: unknown): Promise<never> | undefined {
-  const problem = unknownOptionOf(call, first, last)
+  const problem = unknownOptionOf(call, first, last) ?? nonBooleanOf(call, first)
   return problem === undefined ? undefined : Promise.reject(invalid(problem))
 }
 

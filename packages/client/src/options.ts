@@ -76,6 +76,17 @@ const defaultPort = 9092
 export const maxRequestTimeoutMs = 2 ** 31 - 1
 
 /**
+ * Node ignores unknown TLS options and adds new ones in its releases, so no list of them would stay
+ * right. It reads no files, however, which other clients do for a name such as `caFile`.
+ */
+function checkSsl(ssl: KafkaOptions['ssl']): void {
+  for (const [name, value] of Object.entries(ssl ?? {})) {
+    if (value === undefined || !/.(?:file|path|location)$/i.test(name)) continue
+    throw invalid(`${name} is not an option of ssl; pass the file's contents as ca, cert or key`)
+  }
+}
+
+/**
  * Validates the options and applies the defaults. If an option is invalid, throws
  * ERR_INVALID_ARGUMENT with a message that names the option.
  */
@@ -88,6 +99,7 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
   if (options.env?.network !== undefined && options.ssl !== undefined && options.ssl !== false) {
     throw invalid('ssl must not be combined with env.network, which has to handle TLS itself')
   }
+  checkSsl(options.ssl)
   if (typeof clientId !== 'string')
     throw invalid(`clientId must be a string, got ${typeof clientId}`)
   if (options.sasl !== undefined) checkSasl(options.sasl)

@@ -39,6 +39,28 @@ test(
 )
 
 test(
+  'a boolean option of another type is refused, and so is the name of a file in ssl',
+  onStore(async kafka => {
+    const [no, group] = ['false' as never, { groupId: 'g', topics: ['t'] }]
+    const eachMessage = () => {}
+    const calls = {
+      autoCommit: () => kafka.consumer({ ...group, autoCommit: no }),
+      fromBeginning: () => kafka.consumer({ ...group, fromBeginning: no }),
+      idempotent: () => kafka.producer({ idempotent: no }),
+      renewLocks: () => kafka.shareConsumer({ ...group, renewLocks: no }),
+      autoAccept: () => kafka.shareConsumer(group).run({ eachMessage, autoAccept: no }),
+      validateOnly: () => kafka.admin().createTopics({ topics: [], validateOnly: no }),
+      includeInternal: () => kafka.admin().listTopics({ includeInternal: no }),
+    }
+    for (const [name, call] of Object.entries(calls)) {
+      await expect(async () => call()).rejects.toThrow(`${name} must be true or false`)
+    }
+    const ssl = { caFile: 'ca.pem' } as never
+    expect(() => new Kafka({ brokers: 'unused', ssl })).toThrow('caFile is not an option of ssl')
+  }),
+)
+
+test(
   'an undefined option, the fields of a handler and a consumed message are no mistakes',
   onStore(async kafka => {
     await kafka.admin().createTopics({ topics: [{ topic: 't', numPartitions: 1 }] })
@@ -46,6 +68,7 @@ test(
     await producer.send({ ...record, ...{ timeout: undefined } })
     await expect(producer.send({ ...record, ...{ timeout: 1 } })).rejects.toThrow('not an option')
     class Forwarder {
+      readonly deleted = 0
       readonly done = Promise.withResolvers<unknown>()
       readonly eachMessage = (message: Message) => {
         if (message.offset > 0) return

@@ -187,6 +187,9 @@ export function resolveConsumerOptions<K, V>(
   options: ConsumerOptions<K, V>,
 ): ResolvedConsumerOptions<K, V> {
   const { groupId, partitions, topics = [], fromBeginning, restart } = options
+  if (typeof fromBeginning !== 'function') {
+    checkOneOf('fromBeginning', fromBeginning, [true, false, 'none'])
+  }
   const startOf = typeof fromBeginning === 'function' ? fromBeginning : () => fromBeginning
   if (groupId === undefined && partitions === undefined) {
     throw invalid('groupId or partitions must be set')

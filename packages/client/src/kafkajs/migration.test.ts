@@ -76,3 +76,15 @@ test('an option that KafkaJS does not document for a call is refused', async () 
   await bench.cluster.settle(consumer.disconnect())
   expect(warnings).toEqual(['run() ignores eachBatch, because it also has eachMessage'])
 })
+
+test('a boolean option may have any type, as in KafkaJS', async () => {
+  await using bench = new ConsumerBench({ topics: { t: 1 } })
+  const { cluster } = bench
+  const admin = kafkaOf(bench).admin()
+  await cluster.settle(admin.connect())
+  const lenient = { validateOnly: 1 as never, waitForLeaders: null as never }
+  expect(await cluster.settle(admin.createTopics({ topics: [], ...lenient }))).toBe(true)
+  const request = { topicPartitions: [], validateOnly: lenient.validateOnly }
+  expect(await cluster.settle(admin.createPartitions(request))).toBe(true)
+  await cluster.settle(admin.disconnect())
+})

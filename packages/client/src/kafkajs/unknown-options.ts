@@ -16,3 +16,8 @@ export function refusal(call: Call, options: unknown): Promise<never> | undefine
   const problem = unknownOptionOf(call, options)
   return problem === undefined ? undefined : Promise.reject(new KafkaJSNonRetriableError(problem))
 }
+
+/** KafkaJS takes any value for a boolean option, whereas the admin underneath takes booleans. */
+export function flagOf(value: unknown): boolean | undefined {
+  return value === undefined ? undefined : Boolean(value)
+}

@@ -8,6 +8,7 @@ import type {
 } from '../../admin/configs.ts'
 import { ConfigResourceTypes, ConfigSource } from '../constants.ts'
 import { KafkaJSNonRetriableError } from '../errors.ts'
+import { flagOf } from '../unknown-options.ts'
 import { requireArray } from './arguments.ts'
 import type { IResourceConfigEntry } from './topics.ts'
 
@@ -100,7 +101,10 @@ export async function describeConfigs(
   const asked = resources.map(({ configNames, ...resource }) => {
     return { ...resourceOf(resource), configNames }
   })
-  const found = await admin.describeConfigs({ resources: asked, includeSynonyms })
+  const found = await admin.describeConfigs({
+    resources: asked,
+    includeSynonyms: flagOf(includeSynonyms),
+  })
   return {
     resources: found.map(({ configs }, index) => ({
       ...resultOf(resources[index]),
@@ -129,7 +133,7 @@ export async function alterConfigs(
     const configs = Object.fromEntries(configEntries.map(({ name, value }) => [name, value]))
     return { ...resourceOf(resource), configs }
   })
-  await admin.alterConfigs({ resources: asked, validateOnly })
+  await admin.alterConfigs({ resources: asked, validateOnly: flagOf(validateOnly) })
   return { resources: resources.map(resultOf), throttleTime: 0 }
 }
 

@@ -5,6 +5,7 @@ import { KafkaJSAggregateError, KafkaJSCreateTopicError } from '../errors.ts'
 import type { PartitionMetadata, PartitionOffset } from '../partition-types.ts'
 import { partitionMetadataOf } from '../producer/partitioners.ts'
 import { brokerErrorOf, translatedAfterRetries } from '../translation.ts'
+import { flagOf } from '../unknown-options.ts'
 import { requireArray } from './arguments.ts'
 
 /** The brokers that hold the replicas of a partition. */
@@ -80,7 +81,7 @@ export async function createTopics(
     configs: Object.fromEntries(configEntries.map(({ name, value }) => [name, value])),
   }))
   const outcomes = await admin.createTopics(
-    { topics: asked, validateOnly, waitForLeaders },
+    { topics: asked, validateOnly: flagOf(validateOnly), waitForLeaders: flagOf(waitForLeaders) },
     { timeoutMs: timeout, failures: 'return' },
   )
   const failed = outcomes.flatMap(({ key, error }) => (error === undefined ? [] : [{ key, error }]))
@@ -105,7 +106,10 @@ export async function createPartitions(
   { timeout, ...request }: CreatePartitionsRequest,
 ): Promise<boolean> {
   requireArray('topicPartitions', request.topicPartitions)
-  await admin.createPartitions(request, { timeoutMs: timeout })
+  await admin.createPartitions(
+    { ...request, validateOnly: flagOf(request.validateOnly) },
+    { timeoutMs: timeout },
+  )
   return true
 }
 
