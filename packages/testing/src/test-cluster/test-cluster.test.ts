@@ -47,6 +47,16 @@ describe('a shared test cluster', () => {
     expect((await found).map(({ value }) => value)).toEqual([2, 3])
   })
 
+  test('awaits an async filter, but not beyond the timeout', async () => {
+    const topic = cluster.uniqueName()
+    await cluster.seed({ [topic]: { messages: ['a', 'b'] } })
+    const where = async ({ value }: { value: string | null }) => value === 'b'
+    const found = await cluster.waitForRecords(topic, { ...patient, where })
+    expect(found).toMatchObject([{ value: 'b' }])
+    const hanging = { timeoutMs: 500, where: () => new Promise<boolean>(() => {}) }
+    await expect(cluster.waitForRecords(topic, hanging)).rejects.toThrow('timed out')
+  })
+
   test('a timeout error names the condition that was awaited', async () => {
     await expect(cluster.waitForRecords('missing', { timeoutMs: 50 })).rejects.toThrow(
       "timed out after 50 ms waiting for 1 record(s) in topic 'missing': found 0",

@@ -1,7 +1,7 @@
 // Waits for records to arrive in a topic, and for a consumer group to commit all of them. On a
 // timeout, the error describes how far the wait got.
 
-import { type Clock, ConfigError, checkOptions, TimeoutError } from '@klamm/base/env'
+import { type Clock, ConfigError, checkOptions, TimeoutError, untilAborted } from '@klamm/base/env'
 import type { Admin, Deserializer, Kafka, Message, TopicPartition } from '@klamm/client'
 import { checkPositive, checkText } from '@klamm/cluster/internal/faults/checks'
 
@@ -21,7 +21,7 @@ export interface RecordQuery<K = string, V = string> extends WaitOptions {
   /** How many records to wait for. Default: 1. */
   readonly count?: number | undefined
   /** A filter: only records for which it returns true are counted and returned. */
-  readonly where?: ((message: Message<K, V>) => boolean) | undefined
+  readonly where?: ((message: Message<K, V>) => boolean | Promise<boolean>) | undefined
   /** Deserializers. Default: UTF-8 strings. */
   readonly key?: Deserializer<K> | undefined
   readonly value?: Deserializer<V> | undefined
@@ -63,7 +63,8 @@ export async function waitForRecords<K = string, V = string>(
     })
     for await (const message of consumer.messages({ signal })) {
       read += 1
-      if (where === undefined || where(message)) matches.push(message)
+      const isMatch = where === undefined || where(message)
+      if (await untilAborted(Promise.resolve(isMatch), signal)) matches.push(message)
       if (matches.length >= count) return
     }
     signal.throwIfAborted()
