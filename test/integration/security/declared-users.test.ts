@@ -95,6 +95,53 @@ test.each(Object.entries(starts))('%s applies the changes in users', async (_nam
   expect(await accepted(port, ...expected)).toEqual(expected)
 })
 
+test('a change for one mechanism ends the old password of a declared user', async () => {
+  const port = await freePorts(1)
+  const logins = ['root:1', 'rotated:1', 'deleted:1', 'stepwise:1', 'gone:1']
+  await using broker = await starts.startBroker(temporaryDirectory(), port, usersOf(logins))
+  await using admin = broker.client().admin()
+  const mechanism = 'scram-sha-512'
+  await admin.alterScramUsers([
+    { user: 'rotated', mechanism, password: '2' },
+    { user: 'deleted', mechanism, password: null },
+  ])
+  // Kafka's tools send one request for each mechanism.
+  for (const [user, password] of Object.entries({ stepwise: '2', gone: null, added: '1' }))
+    for (const mechanism of mechanisms) await admin.alterScramUsers([{ user, mechanism, password }])
+  expect(await accepted(port, ...logins, 'stepwise:2', 'added:1')).toEqual([
+    'root:1',
+    'stepwise:2',
+    'added:1',
+  ])
+  expect(await admin.describeScramUsers(['rotated'])).toMatchObject([
+    { credentials: [{ mechanism }] },
+  ])
+
+  const sasl = { mechanism, username: 'root', password: '1' } as const
+  await using root = new Kafka({ brokers: [`127.0.0.1:${port}`], sasl, logger: 'silent' }).admin()
+  await expect(
+    root.alterScramUsers([{ user: 'root', mechanism, password: null }]),
+  ).rejects.toMatchObject({ code: 'POLICY_VIOLATION' })
+})
+
+test('a change without a mechanism applies to all that a user has', async () => {
+  const port = await freePorts(1)
+  await using broker = await starts.startBroker(temporaryDirectory(), port, usersOf(['root:1']))
+  await using admin = broker.client().admin()
+  await admin.alterScramUsers([
+    { user: 'rotated', password: '1' },
+    { user: 'deleted', password: '1' },
+    { user: 'single', mechanism: 'scram-sha-512', password: '1' },
+  ])
+  const changes = Object.entries({ rotated: '2', deleted: null, single: null })
+  await admin.alterScramUsers(changes.map(([user, password]) => ({ user, password })))
+  const logins = ['rotated:1', 'rotated:2', 'deleted:1', 'single:1']
+  expect(await accepted(port, ...logins)).toEqual(['rotated:2'])
+  await expect(admin.alterScramUsers([{ user: 'single', password: null }])).rejects.toMatchObject({
+    code: 'RESOURCE_NOT_FOUND',
+  })
+})
+
 test('the first declaration that a cluster with users sees undoes no change', async () => {
   const directory = join(temporaryDirectory(), 'data')
   const port = await freePorts(1)

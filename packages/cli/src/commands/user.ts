@@ -12,8 +12,6 @@ import { Exit } from '../exit-codes.ts'
 import { withAdmin } from '../options.ts'
 import { printRows, printStatus } from '../output.ts'
 
-const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
-
 /**
  * The highest iteration count that Kafka accepts. More iterations make it slower to brute-force
  * stored credentials.
@@ -77,11 +75,8 @@ function remove(): Command {
     .argument('<name>')
     .action((user: string, _options: object, command: Command) =>
       withAdmin(command, async admin => {
-        const found = (await admin.describeScramUsers()).find(each => each.user === user)
-        if (found === undefined) throw noUser(user)
-        await admin.alterScramUsers(
-          found.credentials.map(({ mechanism }) => ({ user, mechanism, password: null })),
-        )
+        if (!(await exists(admin, user))) throw noUser(user)
+        await admin.alterScramUsers([{ user, password: null }])
         printStatus(`deleted user ${user}`)
       }),
     )
@@ -99,9 +94,7 @@ async function exists(admin: Admin, user: string): Promise<boolean> {
 /** Sets the password for every SCRAM mechanism. */
 async function setPassword(admin: Admin, user: string, password: string): Promise<void> {
   if (password === '') throw new ConfigError('the password must not be empty')
-  await admin.alterScramUsers(
-    mechanisms.map(mechanism => ({ user, mechanism, password, iterations })),
-  )
+  await admin.alterScramUsers([{ user, password, iterations }])
 }
 
 async function newPassword(user: string): Promise<string> {

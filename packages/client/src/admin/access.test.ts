@@ -174,6 +174,22 @@ test('describes and alters quotas by entity, whatever the order of its component
   ])
 })
 
+test('deletes a user one mechanism at a time if the broker rejects both in one request', async () => {
+  await using fake = new FakeCluster()
+  await using admin = adminOf(fake)
+  const [duplicateResource, resourceNotFound] = [92, 91]
+  const held = new Set([2])
+  fake.on(AlterUserScramCredentials, ({ deletions }) => {
+    const isDeleted = deletions.length === 1 && held.delete(deletions[0]?.mechanism ?? 0)
+    const errorCode = isDeleted ? 0 : deletions.length > 1 ? duplicateResource : resourceNotFound
+    return { throttleTimeMs, results: [{ user: 'a', ...fine, errorCode }] }
+  })
+  const remove = () => admin.alterScramUsers([{ user: 'a', password: null }])
+  expect(await fake.settle(remove())).toEqual(['a'])
+  expect(held.size).toBe(0)
+  expect(await fake.rejection(remove())).toMatchObject({ code: 'RESOURCE_NOT_FOUND' })
+})
+
 test('sends SCRAM passwords salted, and describes their mechanism and iterations', async () => {
   await using fake = new FakeCluster()
   await using admin = adminOf(fake)

@@ -68,8 +68,9 @@ export async function describeScramUsers<O extends ManyOptions>(
 /** A password to set or delete. */
 export interface ScramPassword {
   readonly user: string
-  readonly mechanism: ScramMechanism
-  /** Null deletes the user's credential for this mechanism. */
+  /** Default: every mechanism, so that the old password no longer works with any. */
+  readonly mechanism?: ScramMechanism | undefined
+  /** Null deletes the user's credential for `mechanism`, or the user if that is omitted. */
   readonly password: string | null
   /**
    * The PBKDF2 iteration count. More iterations slow down both brute-force attacks on the password
@@ -85,42 +86,62 @@ export async function alterScramUsers<O extends ManyOptions>(
   options?: O,
 ): Promise<Results<O, string, string>> {
   for (const { user, mechanism } of passwords) {
-    if (names.includes(mechanism)) continue
+    if (mechanism === undefined || names.includes(mechanism)) continue
     const rule = `must be ${names.join(' or ')}`
     const message = `the mechanism for the password of ${user} ${rule}, got ${mechanism}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
-  const byUser = Map.groupBy(passwords, ({ user }) => user)
-  const nameOf = (user: string): string => `setting the password of ${user}`
-  const salted = new Map(
-    await Promise.all(
-      passwords
-        .filter(each => each.password !== null)
-        .map(async each => [each, await credentialOf(core, each)] as const),
+  const changes = await Promise.all(
+    passwords.flatMap(given =>
+      (given.mechanism === undefined ? names : [given.mechanism]).map(async mechanism => ({
+        given,
+        mechanism,
+        upsertion: given.password === null ? undefined : await credentialOf(core, given, mechanism),
+      })),
     ),
   )
+  const byUser = Map.groupBy(changes, ({ given }) => given.user)
+  const nameOf = (user: string): string => `setting the password of ${user}`
   const settings = { name: nameOf }
   return settleMany(core, [...byUser.keys()], options, settings, async (pending, deadline) => {
-    const wanted = pending.flatMap(user => byUser.get(user) ?? [])
-    const body = {
-      deletions: wanted
-        .filter(({ password }) => password === null)
-        .map(({ user, mechanism }) => ({ name: user, mechanism: mechanisms[mechanism].code })),
-      upsertions: wanted.flatMap(each => salted.get(each) ?? []),
-      klammDeclared: [],
+    const send = async (wanted: typeof changes): Promise<Map<string, string | KafkaError>> => {
+      const body = {
+        deletions: wanted
+          .filter(({ upsertion }) => upsertion === undefined)
+          .map(each => ({ name: each.given.user, mechanism: mechanisms[each.mechanism].code })),
+        upsertions: wanted.flatMap(({ upsertion }) => upsertion ?? []),
+        klammDeclared: [],
+      }
+      const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
+      const response = await core.brokers.request('any', AlterUserScramCredentials, body, sent)
+      return new Map<string, string | KafkaError>(
+        response.results.map(({ user, errorCode, errorMessage }) => {
+          return [user, errorOf(errorCode, errorMessage, nameOf(user)) ?? user]
+        }),
+      )
     }
-    const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-    const response = await core.brokers.request('any', AlterUserScramCredentials, body, sent)
-    return new Map<string, string | KafkaError>(
-      response.results.map(({ user, errorCode, errorMessage }) => {
-        return [user, errorOf(errorCode, errorMessage, nameOf(user)) ?? user]
-      }),
-    )
+    // One request if possible, because a change of the caller's own password ends its login.
+    const results = await send(pending.flatMap(user => byUser.get(user) ?? []))
+    for (const [user, result] of results) {
+      const own = byUser.get(user) ?? []
+      if (!own.every(({ given }) => given === own[0]?.given && !given.mechanism)) continue
+      // Apache Kafka rejects two changes of one user, and a user may lack one of the mechanisms.
+      if (!hasCode(result, 'DUPLICATE_RESOURCE') && !hasCode(result, 'RESOURCE_NOT_FOUND')) continue
+      const singles: (string | KafkaError)[] = []
+      for (const each of own) singles.push((await send([each])).get(user) ?? result)
+      const found = singles.filter(each => !hasCode(each, 'RESOURCE_NOT_FOUND'))
+      results.set(user, found.find(each => each !== user) ?? found[0] ?? singles[0] ?? result)
+    }
+    return results
   })
 }
 
-async function credentialOf({ env }: ClientCore, given: ScramPassword) {
-  const { user, mechanism, password, iterations = minIterations } = given
+function hasCode(result: string | KafkaError, code: KafkaError['code']): boolean {
+  return typeof result !== 'string' && result.code === code
+}
+
+async function credentialOf({ env }: ClientCore, given: ScramPassword, mechanism: ScramMechanism) {
+  const { user, password, iterations = minIterations } = given
   if (!Number.isSafeInteger(iterations) || iterations < minIterations) {
     const rule = `must be an integer of at least ${minIterations}`
     const message = `iterations for the password of ${user} ${rule}, got ${iterations}`

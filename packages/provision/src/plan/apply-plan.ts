@@ -25,9 +25,6 @@ export interface StepContext {
 const catchUpLimitMs = 3_600_000
 const pollMs = 200
 
-/** Every password is stored for both mechanisms, so that clients can use either. */
-const mechanisms = ['scram-sha-256', 'scram-sha-512'] as const
-
 /**
  * Executes one step on a running cluster. The `create` and `start` steps are excluded: no cluster
  * is running at that point, so `Provisioner` executes them itself.
@@ -93,8 +90,7 @@ export async function executeStep(
     case 'setPassword':
     case 'removeUser': {
       const password = step.kind === 'removeUser' ? null : site.passwordOf(step.user)
-      const { user } = step
-      await admin.alterScramUsers(mechanisms.map(mechanism => ({ user, mechanism, password })))
+      await admin.alterScramUsers([{ user: step.user, password }])
       return
     }
     default:

@@ -5,6 +5,7 @@ import { isTrue } from '../../config/topic-config.ts'
 import { superUsersIn } from '../acls/super-users.ts'
 import { credentialBytes } from '../image/image-bytes.ts'
 import { type MetadataRecord, scramMechanisms } from '../records/records.ts'
+import { storedDeclaration } from './declared-users.ts'
 import { MetadataRoom } from './metadata-room.ts'
 import { type ControllerState, layersOf, noError, refused } from './state.ts'
 import type { AlteredUser, CredentialAlteration, ItemResult, Outcome } from './types.ts'
@@ -63,18 +64,21 @@ export function alterScramCredentials(
     each => /^User:(.*)/s.exec(each)?.[1] ?? [],
   )
   const admins = new Set(superUsers.filter(user => image.users.profileOf(user) !== undefined))
-  const reply = [...byUser].map(([user, own]): AlteredUser => {
+  const reply = [...byUser].map(([user, asked]): AlteredUser => {
+    const isDeclared = storedDeclaration(image).has(user)
     const seen = new Set<string>()
-    for (const alteration of own) {
+    for (const alteration of asked) {
       const problem = seen.has(alteration.mechanism)
         ? refused('DUPLICATE_RESOURCE', 'A credential cannot be altered twice in one request.')
-        : problemWith(alteration, image.users)
+        : problemWith(alteration, image.users, isDeclared)
       if (problem !== undefined) return { user, ...problem }
       seen.add(alteration.mechanism)
     }
+    const held = Object.keys(image.users.profileOf(user) ?? {})
+    const own = isDeclared ? endingOldPassword(user, asked, held) : asked
+    if (own.length === 0) return { user, ...noError }
     const isDeleted =
-      own.every(({ credential }) => credential === undefined) &&
-      own.length === Object.keys(image.users.profileOf(user) ?? {}).length
+      own.every(({ credential }) => credential === undefined) && own.length === held.length
     const isLastAdmin = admins.has(user)
       ? admins.size === 1
       : admins.size === 0 && user === requester
@@ -96,6 +100,22 @@ export function alterScramCredentials(
     records: needsKey ? [{ kind: 'decoyKey', key: newDecoyKey }, ...records] : records,
     reply,
   }
+}
+
+/**
+ * A declared user has one password for all mechanisms, so replacing or deleting one of the `held`
+ * credentials deletes the others. Adding one does not, because Kafka's tools send a request for
+ * each mechanism. Deletions of credentials that are gone already are left out.
+ */
+function endingOldPassword(
+  user: string,
+  asked: readonly CredentialAlteration[],
+  held: readonly string[],
+): readonly CredentialAlteration[] {
+  const upserts = asked.filter(({ credential }) => credential !== undefined)
+  if (!asked.some(({ mechanism }) => held.includes(mechanism))) return upserts
+  const ended = held.filter(mechanism => !upserts.some(each => each.mechanism === mechanism))
+  return [...upserts, ...ended.map(mechanism => ({ user, mechanism, credential: undefined }))]
 }
 
 function growthBytes(
@@ -133,6 +153,7 @@ function problemWithFirstUser(state: ControllerState): string | undefined {
 function problemWith(
   { user, mechanism, credential }: CredentialAlteration,
   users: ControllerState['image']['users'],
+  isDeclared: boolean,
 ): ItemResult | undefined {
   if (user === '') return refused('UNACCEPTABLE_CREDENTIAL', 'Username must not be empty.')
   const known = scramMechanisms.find(name => name === mechanism)
@@ -140,6 +161,8 @@ function problemWith(
     return refused('UNSUPPORTED_SASL_MECHANISM', 'Unknown SCRAM mechanism')
   }
   if (credential === undefined) {
+    // The request for the other mechanism may have deleted it: see `endingOldPassword`.
+    if (isDeclared) return undefined
     const exists = users.credentialOf(user, known) !== undefined
     const message = 'Attempt to delete a user credential that does not exist'
     return exists ? undefined : refused('RESOURCE_NOT_FOUND', message)
