@@ -2,7 +2,6 @@
 
 export { assert, InvariantError, present, unreachable } from './assert.ts'
 export { Backoff, type BackoffOptions, backoffMs } from './backoff.ts'
-export { BoundedQueue, type QueueBounds } from './bounded-queue.ts'
 export {
   assertNotReleased,
   BufferOwner,
