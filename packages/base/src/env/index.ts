@@ -31,7 +31,6 @@ export {
 } from './object-store.ts'
 export { once } from './once.ts'
 export type { ProcessInfo } from './process.ts'
-export { RoutedNetwork, type Routes } from './routed-network.ts'
 export type { Secrets } from './secrets.ts'
 export { offerSimulatedClients, simulatedClient } from './simulation-hook.ts'
 export { sleepOn } from './sleep.ts'
