@@ -1,15 +1,7 @@
 // Tests the byte helpers, using Node’s Buffer as the reference.
 
 import { expect, test } from 'vitest'
-import {
-  compareBytes,
-  concatBytes,
-  equalBytes,
-  fromHex,
-  readableBytes,
-  toHex,
-  totalBytes,
-} from './bytes.ts'
+import { compareBytes, concatBytes, fromHex, readableBytes, toHex, totalBytes } from './bytes.ts'
 import { seededRandom } from './random.ts'
 
 test('compareBytes() compares unsigned bytes and sorts a prefix first', () => {
@@ -18,7 +10,6 @@ test('compareBytes() compares unsigned bytes and sorts a prefix first', () => {
     const a = random.bytes(random.below(4)).map(byte => byte & 0x81)
     const b = random.bytes(random.below(4)).map(byte => byte & 0x81)
     expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(a, b))
-    expect(equalBytes(a, b)).toBe(Buffer.compare(a, b) === 0)
   }
 })
 

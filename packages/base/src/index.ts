@@ -18,7 +18,6 @@ export { type BudgetWaiter, ByteBudget } from './byte-budget.ts'
 export {
   compareBytes,
   concatBytes,
-  equalBytes,
   fillFrom,
   fromHex,
   int32At,
