@@ -4,7 +4,6 @@ export { type ApiName, apiKeys, apiNameOf, firstKlammApiKey, isFlexible } from '
 export {
   AddOffsetsToTxn,
   type AddOffsetsToTxnRequest,
-  type AddOffsetsToTxnResponse,
 } from './apis/add-offsets-to-txn.ts'
 export {
   AddPartitionsToTxn,
@@ -41,11 +40,7 @@ export {
   type AlterPartitionReassignmentsRequest,
   type AlterPartitionReassignmentsResponse,
 } from './apis/alter-partition-reassignments.ts'
-export {
-  AlterReplicaLogDirs,
-  type AlterReplicaLogDirsRequest,
-  type AlterReplicaLogDirsResponse,
-} from './apis/alter-replica-log-dirs.ts'
+export { AlterReplicaLogDirs } from './apis/alter-replica-log-dirs.ts'
 export {
   AlterUserScramCredentials,
   type AlterUserScramCredentialsRequest,
@@ -53,7 +48,6 @@ export {
 } from './apis/alter-user-scram-credentials.ts'
 export {
   ApiVersions,
-  type ApiVersionsRequest,
   type ApiVersionsResponse,
 } from './apis/api-versions.ts'
 export {
@@ -187,8 +181,8 @@ export {
   type ElectLeadersRequest,
   type ElectLeadersResponse,
 } from './apis/elect-leaders.ts'
-export { EndTxn, type EndTxnRequest, type EndTxnResponse } from './apis/end-txn.ts'
-export { Envelope, type EnvelopeRequest, type EnvelopeResponse } from './apis/envelope.ts'
+export { EndTxn, type EndTxnRequest } from './apis/end-txn.ts'
+export { Envelope } from './apis/envelope.ts'
 export { Fetch, type FetchRequest, type FetchResponse } from './apis/fetch.ts'
 export {
   FindCoordinator,
@@ -199,12 +193,10 @@ export { Heartbeat, type HeartbeatRequest, type HeartbeatResponse } from './apis
 export {
   IncrementalAlterConfigs,
   type IncrementalAlterConfigsRequest,
-  type IncrementalAlterConfigsResponse,
 } from './apis/incremental-alter-configs.ts'
 export { apiSchemas } from './apis/index.ts'
 export {
   InitProducerId,
-  type InitProducerIdRequest,
   type InitProducerIdResponse,
 } from './apis/init-producer-id.ts'
 export * from './apis/jobs.ts'
@@ -229,7 +221,6 @@ export {
 export {
   ListTransactions,
   type ListTransactionsRequest,
-  type ListTransactionsResponse,
 } from './apis/list-transactions.ts'
 export { Metadata, type MetadataRequest, type MetadataResponse } from './apis/metadata.ts'
 export {
@@ -261,12 +252,10 @@ export {
 } from './apis/remove-raft-voter.ts'
 export {
   SaslAuthenticate,
-  type SaslAuthenticateRequest,
   type SaslAuthenticateResponse,
 } from './apis/sasl-authenticate.ts'
 export {
   SaslHandshake,
-  type SaslHandshakeRequest,
   type SaslHandshakeResponse,
 } from './apis/sasl-handshake.ts'
 export * from './apis/schema-registry.ts'

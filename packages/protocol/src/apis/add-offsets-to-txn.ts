@@ -27,4 +27,3 @@ export const AddOffsetsToTxn = apiSchema({
 })
 
 export interface AddOffsetsToTxnRequest extends Message<typeof AddOffsetsToTxn.request> {}
-export interface AddOffsetsToTxnResponse extends Message<typeof AddOffsetsToTxn.response> {}

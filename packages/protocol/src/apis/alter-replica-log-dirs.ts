@@ -1,6 +1,6 @@
 // AlterReplicaLogDirs (key 34): requests and responses in every version.
 
-import { apiSchema, array, int16, int32, type Message, string } from '../schema.ts'
+import { apiSchema, array, int16, int32, string } from '../schema.ts'
 
 /**
  * Moves replicas between the log directories of the receiving broker (KIP-113).
@@ -33,6 +33,3 @@ export const AlterReplicaLogDirs = apiSchema({
     }),
   },
 })
-
-export interface AlterReplicaLogDirsRequest extends Message<typeof AlterReplicaLogDirs.request> {}
-export interface AlterReplicaLogDirsResponse extends Message<typeof AlterReplicaLogDirs.response> {}

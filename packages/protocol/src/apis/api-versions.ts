@@ -76,5 +76,4 @@ export const ApiVersions = apiSchema({
   },
 })
 
-export interface ApiVersionsRequest extends Message<typeof ApiVersions.request> {}
 export interface ApiVersionsResponse extends Message<typeof ApiVersions.response> {}

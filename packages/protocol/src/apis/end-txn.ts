@@ -32,4 +32,3 @@ export const EndTxn = apiSchema({
 })
 
 export interface EndTxnRequest extends Message<typeof EndTxn.request> {}
-export interface EndTxnResponse extends Message<typeof EndTxn.response> {}

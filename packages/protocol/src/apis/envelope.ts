@@ -1,6 +1,6 @@
 // Envelope (key 58): requests and responses in every version.
 
-import { apiSchema, bytes, int16, type Message, nullableBytes } from '../schema.ts'
+import { apiSchema, bytes, int16, nullableBytes } from '../schema.ts'
 
 /** Wraps a client request that a broker forwards to the controller (KIP-590). */
 export const Envelope = apiSchema({
@@ -22,6 +22,3 @@ export const Envelope = apiSchema({
     errorCode: int16(),
   },
 })
-
-export interface EnvelopeRequest extends Message<typeof Envelope.request> {}
-export interface EnvelopeResponse extends Message<typeof Envelope.response> {}

@@ -45,5 +45,3 @@ export const IncrementalAlterConfigs = apiSchema({
 
 export interface IncrementalAlterConfigsRequest
   extends Message<typeof IncrementalAlterConfigs.request> {}
-export interface IncrementalAlterConfigsResponse
-  extends Message<typeof IncrementalAlterConfigs.response> {}

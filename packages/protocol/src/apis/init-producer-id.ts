@@ -32,5 +32,4 @@ export const InitProducerId = apiSchema({
   },
 })
 
-export interface InitProducerIdRequest extends Message<typeof InitProducerId.request> {}
 export interface InitProducerIdResponse extends Message<typeof InitProducerId.response> {}

@@ -53,4 +53,3 @@ export const ListTransactions = apiSchema({
 })
 
 export interface ListTransactionsRequest extends Message<typeof ListTransactions.request> {}
-export interface ListTransactionsResponse extends Message<typeof ListTransactions.response> {}

@@ -24,5 +24,4 @@ export const SaslAuthenticate = apiSchema({
   },
 })
 
-export interface SaslAuthenticateRequest extends Message<typeof SaslAuthenticate.request> {}
 export interface SaslAuthenticateResponse extends Message<typeof SaslAuthenticate.response> {}

@@ -22,5 +22,4 @@ export const SaslHandshake = apiSchema({
   },
 })
 
-export interface SaslHandshakeRequest extends Message<typeof SaslHandshake.request> {}
 export interface SaslHandshakeResponse extends Message<typeof SaslHandshake.response> {}

@@ -37,9 +37,6 @@ export const shareAcquireModes = {
   recordLimit: 1,
 } as const
 
-/** The values of `shareSessionEpoch` that open and close a session. */
-export const shareSessionEpochs = { open: 0, close: -1 } as const
-
 /** The maximum length of `klammError`, in UTF-8 bytes. */
 export const maxAcknowledgementErrorBytes = 4096
 
