@@ -2,7 +2,7 @@
 // are handled here, so that every parser gets the same text whichever editor saved the file.
 
 import { Buffer } from 'node:buffer'
-import { closeSync, openSync, readSync } from 'node:fs'
+import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { getBOMEncoding, legacyHookDecode } from '@exodus/bytes/encoding-lite.js'
 import { ConfigError } from '../env/errors.ts'
 import { systemCode } from './socket-errors.ts'
@@ -83,4 +83,17 @@ export function decodeText(bytes: Uint8Array, name: string): string {
  */
 export function strictDecoder(start: Uint8Array): InstanceType<typeof TextDecoder> {
   return new TextDecoder(getBOMEncoding(start) ?? 'utf-8', { fatal: true })
+}
+
+/**
+ * Returns a fingerprint that changes whenever the file changes. For a pipe the fingerprint is
+ * constant, which prevents a reload, because a pipe can be read only once.
+ */
+export function fileVersion(path: string): string {
+  try {
+    const stats = statSync(path, { bigint: true })
+    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.ctimeNs}` : 'not a file'
+  } catch {
+    return 'missing'
+  }
 }

@@ -2,9 +2,8 @@
 // to `{ username, password }`. To avoid leaking passwords, error messages never include a value
 // from the file, and include a key only if it is a valid secret name.
 
-import { statSync } from 'node:fs'
 import { ConfigError, type Logger } from '@klamm/base/env'
-import { readTextFile } from '@klamm/base/node'
+import { fileVersion, readTextFile } from '@klamm/base/node'
 import { parseYamlDocument } from '@klamm/node/config/yaml/document'
 import { valuesOf } from '@klamm/node/config/yaml/values'
 import { z } from 'zod'
@@ -85,7 +84,7 @@ export class SecretsFile {
   constructor(path: string, log: Logger) {
     this.#path = path
     this.#log = log
-    this.#version = versionOf(path)
+    this.#version = fileVersion(path)
     this.#users = this.#read()
   }
 
@@ -105,7 +104,7 @@ export class SecretsFile {
   }
 
   #reload(): void {
-    const version = versionOf(this.#path)
+    const version = fileVersion(this.#path)
     if (version === this.#version) return
     this.#version = version
     try {
@@ -125,18 +124,5 @@ export class SecretsFile {
       if (!(error instanceof ConfigError)) throw error
       throw new ConfigError(`${this.#path}: ${error.message}`, { cause: error })
     }
-  }
-}
-
-/**
- * Returns a string that changes whenever the file is modified. For a pipe the string is constant,
- * so that the pipe, which can be read only once, is never reloaded.
- */
-function versionOf(path: string): string {
-  try {
-    const stats = statSync(path, { bigint: true })
-    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.ctimeNs}` : 'not a file'
-  } catch {
-    return 'missing'
   }
 }

@@ -1,9 +1,8 @@
 // The keys file: access keys in the format of AWS's shared credentials file, with one section per
 // key. An error gives the line number and never the text, since any line may hold a secret.
 
-import { statSync } from 'node:fs'
 import { ConfigError, type Logger } from '@klamm/base/env'
-import { readTextFile, systemCode } from '@klamm/base/node'
+import { fileVersion, readTextFile, systemCode } from '@klamm/base/node'
 import { awsSections, type Section } from '../../config/aws-ini.ts'
 import { similarName } from '../../config/config-names.ts'
 import type { AccessKey, AccessKeys } from './sigv4.ts'
@@ -35,7 +34,7 @@ const invisible = /[\p{Cc}\p{Cf}\u00a0]/u
  */
 export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): KeysFile {
   const read = () => parseKeysFile(readTextFile(path), path, warning => log.warn(warning))
-  let version = versionOf(path)
+  let version = fileVersion(path)
   let keys = read()
   // A file without keys is an error only at startup; emptying the file later revokes all keys.
   if (keys.size === 0) {
@@ -63,24 +62,11 @@ export function openKeysFile(path: string, log: Pick<Logger, 'info' | 'warn'>): 
   }
   return {
     get(accessKeyId) {
-      const current = versionOf(path)
+      const current = fileVersion(path)
       if (current !== version) reload(current)
       return keys.get(accessKeyId)
     },
     hasUser: name => [...keys.values()].some(({ user }) => user === name),
-  }
-}
-
-/**
- * Returns a fingerprint that changes whenever the file changes. For a pipe the fingerprint is
- * constant, which prevents a reload, because a pipe can be read only once.
- */
-function versionOf(path: string): string {
-  try {
-    const stats = statSync(path, { bigint: true })
-    return stats.isFile() ? `${stats.ino} ${stats.size} ${stats.ctimeNs}` : 'not a file'
-  } catch {
-    return 'missing'
   }
 }
 
