@@ -55,3 +55,7 @@ export class ConfigError extends Error {
     super(message.replaceAll(passwordInAddress, ':***@'), options)
   }
 }
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

@@ -9,6 +9,7 @@ export { Deadline } from './deadline.ts'
 export type { Env } from './env.ts'
 export {
   ConfigError,
+  messageOf,
   NetworkError,
   type NetworkErrorCode,
   StorageError,

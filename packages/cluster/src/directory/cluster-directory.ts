@@ -6,7 +6,7 @@
 
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { ConfigError, StorageError } from '@klamm/base/env'
+import { ConfigError, messageOf, StorageError } from '@klamm/base/env'
 import { lockDirectory } from '@klamm/base/node'
 import { readWithCopy, repairWithCopy, writeWithCopy } from '@klamm/node/directory/copied-file'
 import { isFirstStart, isUnused, markFirstStart } from '@klamm/node/directory/first-start'
@@ -90,7 +90,7 @@ function makeDirectory(path: string): void {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 })
   } catch (error) {
-    throw new ConfigError(`data directory ${path}: ${reason(error)}`, { cause: error })
+    throw new ConfigError(`data directory ${path}: ${messageOf(error)}`, { cause: error })
   }
 }
 
@@ -111,7 +111,7 @@ export async function readClusterRecord(path: string): Promise<ClusterRecord | u
   try {
     text = readWithCopy(file, counter)
   } catch (error) {
-    throw new ConfigError(`data directory ${path}: ${reason(error)}`, { cause: error })
+    throw new ConfigError(`data directory ${path}: ${messageOf(error)}`, { cause: error })
   }
   // The copy alone is no cluster: the rest was deleted, or the first start was interrupted.
   if (text === undefined || (!existsSync(file) && usedDirectory(path) === undefined))
@@ -189,8 +189,4 @@ function parse(text: string): unknown {
   } catch {
     return undefined
   }
-}
-
-function reason(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

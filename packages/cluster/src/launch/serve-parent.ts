@@ -1,7 +1,7 @@
 // The broker's side of the control protocol, in its own thread or process: reports the broker's
 // start to the parent, answers the parent's requests, and stops the broker when asked to.
 
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, messageOf } from '@klamm/base/env'
 import type { LeftBehind } from '@klamm/broker'
 import { leadershipTransferTimeoutMs } from '@klamm/node/run/node-options'
 import type { FromNode, ToNode } from './control-messages.ts'
@@ -36,7 +36,7 @@ export async function serveParent(
 ): Promise<void> {
   const broker = await opening.catch((error: unknown) => {
     const operator = error instanceof ConfigError
-    parent.post({ kind: 'notStarted', message: textOf(error), operator })
+    parent.post({ kind: 'notStarted', message: messageOf(error), operator })
     parent.leave()
   })
   if (broker === undefined) return
@@ -69,9 +69,5 @@ export async function serveParent(
 }
 
 export function postFailure(parent: NodeParent, error: unknown): void {
-  parent.post({ kind: 'failed', message: textOf(error) })
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
+  parent.post({ kind: 'failed', message: messageOf(error) })
 }

@@ -4,6 +4,7 @@ import {
   addressText,
   type Clock,
   Deadline,
+  messageOf,
   type Network,
   NetworkError,
   untilAborted,
@@ -89,7 +90,7 @@ export async function ask(
   } catch (error) {
     if (error instanceof NetworkError && error.code === 'refused')
       return { kind: 'absent', problem: 'connection refused' }
-    return { kind: 'silent', problem: textOf(error) }
+    return { kind: 'silent', problem: messageOf(error) }
   }
 }
 
@@ -104,7 +105,7 @@ async function hostsOf(
     return await untilAborted(resolve(host), deadline.signal)
   } catch (error) {
     if (isUnknownName(error)) return { kind: 'absent', problem: 'the name has no address' }
-    return { kind: 'silent', problem: textOf(error) }
+    return { kind: 'silent', problem: messageOf(error) }
   }
 }
 
@@ -123,8 +124,4 @@ export function branchesOf(parent: AbortSignal): Disposable & { next(): AbortSig
     },
     [Symbol.dispose]: () => parent.removeEventListener('abort', onAbort),
   }
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

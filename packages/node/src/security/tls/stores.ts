@@ -3,7 +3,7 @@
 // the `ca` option are trusted (Node's `pfx` option would also trust the CAs in a key store).
 
 import { type KeyObject, X509Certificate } from 'node:crypto'
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, messageOf } from '@klamm/base/env'
 import { decodeText, readUserFile } from '@klamm/base/node'
 import { readJks } from './jks.ts'
 import { readPem } from './pem.ts'
@@ -154,7 +154,7 @@ function textStore(config: SslConfig, key: `ssl.${string}`): Store | undefined {
   try {
     return { ...readPem(text), name, password: config('ssl.keystore.password') }
   } catch (error) {
-    throw new ConfigError(`${name} is not valid PEM: ${reasonOf(error)}`, { cause: error })
+    throw new ConfigError(`${name} is not valid PEM: ${messageOf(error)}`, { cause: error })
   }
 }
 
@@ -178,7 +178,7 @@ function fileStore(
     }
   } catch (error) {
     const passwordKey = nameOf(config, `${kind}.password`)
-    let message = `${name} is truncated, malformed or in an unsupported variant: ${reasonOf(error)}`
+    let message = `${name} is truncated, malformed or in an unsupported variant: ${messageOf(error)}`
     if (error instanceof ConfigError) message = `${key}: ${error.message}`
     else if (error instanceof StorePasswordError) {
       const problem = password === undefined ? 'must be set' : 'is wrong, or the file is corrupt'
@@ -212,8 +212,4 @@ function contentsOf(bytes: Buffer, path: string, password: string | undefined): 
     return { certificates: [stored(new X509Certificate(bytes), true)], privateKey: undefined }
   }
   return readPem(decodeText(bytes, path))
-}
-
-function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }
