@@ -40,7 +40,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     const log = (await open()).log('t-0')
     expect([log.logStartOffset, log.logEndOffset, log.durableEndOffset]).toEqual([0, 0, 0])
     expect(log.read(0, 1000, 100, true)).toEqual({ chunks: [], sizeBytes: 0, nextOffset: 0 })
-    expect(log.lastBatch()).toBeUndefined()
+    expect(log.batchAt(0)).toBeUndefined()
   })
 
   test('an append is readable immediately and durable later', async () => {
@@ -134,7 +134,7 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
     const done = log.truncate(15)
     expect([log.logEndOffset, log.durableEndOffset, log.sizeBytes]).toEqual([10, 10, 100])
     append(log, { baseOffset: 10, count: 1, leaderEpoch: 1 })
-    expect(log.lastBatch()).toMatchObject({ baseOffset: 10, partitionLeaderEpoch: 1 })
+    expect(log.batchAt(10)).toMatchObject({ baseOffset: 10, partitionLeaderEpoch: 1 })
     expect(log.durableEndOffset).toBe(10)
     await done
     await log.whenDurable(11)
@@ -373,9 +373,9 @@ describe.each([{ disk: 'memory' }, { disk: 'LMDB' }])('on $disk', ({ disk }) => 
       recordCount: 5,
       sizeInBytes: 100,
     }
-    expect(log.lastBatch()).toMatchObject(info)
+    expect(log.batchAt(4)).toMatchObject(info)
     await log.whenDurable(5)
-    expect((await reopen(engine)).log('t-0').lastBatch()).toMatchObject(info)
+    expect((await reopen(engine)).log('t-0').batchAt(4)).toMatchObject(info)
   })
 
   test('appends in the same synchronous block share a commit', async () => {

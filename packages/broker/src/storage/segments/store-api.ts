@@ -448,7 +448,6 @@ export interface PartitionLog {
   bytesBefore(offset: number): number
   /** Batches with a record in [from, to), in order. The log must not change meanwhile. */
   batches(from: number, to: number): Iterable<BatchInfo>
-  lastBatch(): BatchInfo | undefined
   /** The first batch whose max timestamp is at or after `timestampMs`. */
   firstBatchAtOrAfterTimestamp(timestampMs: number): BatchInfo | undefined
   /** Among the batches that begin before `endOffset`, the first with the greatest timestamp. */

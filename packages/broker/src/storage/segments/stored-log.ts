@@ -398,11 +398,6 @@ export class StoredLog implements PartitionLog {
     }
   }
 
-  lastBatch(): BatchInfo | undefined {
-    const { index, first } = this.#state
-    return index.last !== undefined && index.last >= first ? index.info(index.last) : undefined
-  }
-
   firstBatchAtOrAfterTimestamp(timestampMs: number): BatchInfo | undefined {
     const { index, first } = this.#state
     const n = index.firstAtOrAfterTimestamp(first, timestampMs)
