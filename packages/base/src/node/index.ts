@@ -50,7 +50,14 @@ export {
 } from './socket-network.ts'
 export { SocketStream } from './socket-stream.ts'
 export { bindAddressOf, isWildcard, localHostOf, tcpListenOptions } from './tcp-listen-options.ts'
-export { decodeText, fileVersion, readTextFile, readUserFile, strictDecoder } from './text-file.ts'
+export {
+  decodeText,
+  fileVersion,
+  jsonIn,
+  readTextFile,
+  readUserFile,
+  strictDecoder,
+} from './text-file.ts'
 export { LineTooLongError, linesOf } from './text-lines.ts'
 export { thisProcess } from './this-process.ts'
 export { createTlsListener, verifiedSubject } from './tls-listener.ts'

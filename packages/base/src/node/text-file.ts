@@ -97,3 +97,12 @@ export function fileVersion(path: string): string {
     return 'missing'
   }
 }
+
+/** Undefined if the text is not valid JSON. */
+export function jsonIn(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}

@@ -1,7 +1,7 @@
 // Reads a schema file, and notices the files that are easily taken for one.
 
 import { extname } from 'node:path'
-import { readTextFile } from '@klamm/base/node'
+import { jsonIn, readTextFile } from '@klamm/base/node'
 import { withoutComments } from '@klamm/client/internal/schema-registry'
 import type { SchemaType } from '@klamm/client/schema-registry'
 import { InvalidArgumentError } from 'commander'
@@ -71,14 +71,6 @@ function mistakeIn(file: string, json: unknown, mayBeAvro: boolean): string | un
     `jq -r '${Array.isArray(json) ? '.[0]' : ''}.schema' ${file} > extracted${extension}` +
     (references ? ', and give its references with --reference' : '')
   )
-}
-
-function jsonIn(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }
 
 function isFields(value: unknown): value is Fields {

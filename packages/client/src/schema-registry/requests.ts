@@ -1,7 +1,7 @@
 // Sends a request to the first URL of a registry that is available, and reads its answer.
 
 import { Buffer } from 'node:buffer'
-import { exchange, nodeClock, systemCode, systemRandom } from '@klamm/base/node'
+import { exchange, jsonIn, nodeClock, systemCode, systemRandom } from '@klamm/base/node'
 import { abortedError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import { within } from '../network/with-timeout.ts'
@@ -111,14 +111,6 @@ function answerOf(status: number, text: string, url: string, request: string): u
   const retriable = status >= 500 || status === 408 || status === 429
   const details = { status, errorCode, retriable }
   throw new SchemaRegistryError(`the schema registry at ${url} ${problem}`, details)
-}
-
-function jsonIn(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }
 
 function isUnavailable(error: unknown): boolean {

@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ConfigError, messageOf, StorageError } from '@klamm/base/env'
-import { lockDirectory } from '@klamm/base/node'
+import { jsonIn, lockDirectory } from '@klamm/base/node'
 import { readWithCopy, repairWithCopy, writeWithCopy } from '@klamm/node/directory/copied-file'
 import { isFirstStart, isUnused, markFirstStart } from '@klamm/node/directory/first-start'
 import { forgetRestored, readRestored } from '@klamm/node/directory/restored'
@@ -116,7 +116,7 @@ export async function readClusterRecord(path: string): Promise<ClusterRecord | u
   // The copy alone is no cluster: the rest was deleted, or the first start was interrupted.
   if (text === undefined || (!existsSync(file) && usedDirectory(path) === undefined))
     return undefined
-  const parsed = contentSchema.safeParse(parse(text))
+  const parsed = contentSchema.safeParse(jsonIn(text))
   if (parsed.success) {
     const { formatVersion: _, ...record } = parsed.data
     return record
@@ -181,12 +181,4 @@ function checkLayout(path: string, record: ClusterRecord, spec: CheckedSpec): vo
     `data directory ${path} holds another cluster: ${zones.length} zones (${zones.join(', ')}) ` +
       `with ${brokersPerZone} broker${brokersPerZone === 1 ? '' : 's'} each`,
   )
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }

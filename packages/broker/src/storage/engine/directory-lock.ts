@@ -5,7 +5,7 @@ import { readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname, uptime } from 'node:os'
 import { basename, join } from 'node:path'
 import { StorageError } from '@klamm/base/env'
-import { nodeClock, nodeModule, tryLockExclusive, tryLockShared } from '@klamm/base/node'
+import { jsonIn, nodeClock, nodeModule, tryLockExclusive, tryLockShared } from '@klamm/base/node'
 
 interface Owner {
   readonly pid: number
@@ -102,7 +102,7 @@ export function currentBootId(): string {
 
 function readOwner(path: string): Owner | undefined {
   try {
-    const value: unknown = parse(readFileSync(path, 'utf8'))
+    const value: unknown = jsonIn(readFileSync(path, 'utf8'))
     if (!isObject(value) || typeof value.pid !== 'number') return undefined
     return {
       pid: value.pid,
@@ -112,14 +112,6 @@ function readOwner(path: string): Owner | undefined {
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return undefined
     throw error
-  }
-}
-
-export function parse(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }
 

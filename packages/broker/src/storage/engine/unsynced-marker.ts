@@ -5,7 +5,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { syncFile } from '@klamm/base/durable-files'
-import { isObject, parse } from './directory-lock.ts'
+import { jsonIn } from '@klamm/base/node'
+import { isObject } from './directory-lock.ts'
 import type { FileStep } from './file-steps.ts'
 
 /**
@@ -48,7 +49,7 @@ const failedFileName = '.write-failed'
 export function readMarker(directory: string): UnsyncedMarker | undefined {
   const path = join(directory, fileName)
   if (!existsSync(path)) return undefined
-  const value = parse(readFileSync(path, 'utf8'))
+  const value = jsonIn(readFileSync(path, 'utf8'))
   const { bootId, suspects, flushed } = isObject(value) ? value : {}
   // The stored boot id is used to detect a reboot, and an undefined id means that there was one.
   // Klamm 0.1.0 wrote a `suspects` list of possibly damaged files after it had detected a reboot.
