@@ -468,9 +468,9 @@ test("a broker's partition is moved, and its records are deleted, each after a p
 test('a quota is added and deleted', async () => {
   await open('operations?tab=quotas')
   await button('Add quota').press('Enter')
-  await submit('Save', { User: 'etl ', Produce: '5000000' })
+  await submit('Save', { User: 'etl', Produce: '5000000' })
   await texts(column('Quotas', 2)).toEqual(['5 MB/s'])
-  await button('Delete the quota of user "etl "').press('Enter')
+  await button('Delete the quota of user etl').press('Enter')
   await submit('Delete')
   await page.getByText('No quotas').waitFor()
 })
