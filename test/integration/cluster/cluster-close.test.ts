@@ -84,16 +84,18 @@ test('on close, handlers finish, consumers commit and leave, and then producers 
   const producer = kafka.producer({ lingerMs: 20_000 })
   const consumer = kafka.consumer(member)
   const begun = Promise.withResolvers<void>()
+  const closing = Promise.withResolvers<void>()
   const running = consumer.run({
-    async eachMessage(_, { signal }) {
+    // A handler that used its signal would count as interrupted.
+    async eachMessage() {
       begun.resolve()
-      await new Promise(resolve => signal.addEventListener('abort', resolve))
+      await closing.promise
       await cluster.client().admin().listTopics()
       void producer.send({ topic: 't', messages: [{ value: 'unsent' }] })
     },
   })
   await begun.promise
-  await cluster.close({ timeoutMs: 60_000 })
+  await Promise.all([cluster.close({ timeoutMs: 60_000 }), closing.resolve()])
   await Promise.all([running, consumer.close(), producer.close(), cluster.close()])
   expect(() => kafka.producer()).toThrow(closed)
   expect(() => cluster.client()).toThrow('the cluster was closed')
