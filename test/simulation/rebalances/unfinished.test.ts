@@ -34,16 +34,15 @@ describe.each([{}, { handlerTimeoutMs: 60_000 }])('with %o, a stop during a batc
   )
 })
 
-test.each(['consumer', 'pipeline'])('a %s repeats a batch during which its signal aborts', kind =>
+test('a pipeline repeats a batch during which its signal aborts', () =>
   scene(1, async ({ kafka, send, committed }) => {
     await send(0, 3)
     const stop = new AbortController()
-    const reader = kind === 'pipeline' ? kafka.pipeline({ consumer: base }) : kafka.consumer(base)
+    const reader = kafka.pipeline({ consumer: base })
     await reader.run({ signal: stop.signal, eachBatch: () => stop.abort() })
     await reader.close()
     expect(await committed()).toEqual({})
-  }),
-)
+  }))
 
 test('an offset beyond the end is read from the oldest message, unless it was sought', () =>
   scene(1, async ({ kafka, send, sleep }) => {

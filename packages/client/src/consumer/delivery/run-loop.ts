@@ -242,9 +242,9 @@ export class RunLoop<K, V> {
       try {
         const result = this.#handleBatch(batch, partition)
         if (isThenable(result)) await result
-        // A loop over the batch may also have watched the signal that was passed to `run`.
-        const mayBeCutShort = this.mayHaveGivenUp(signal) || this.#run.signal?.aborted === true
-        if (mayBeCutShort && fetch.position < batch.nextOffset) return partition.rewind()
+        if (this.mayHaveGivenUp(signal) && fetch.position < batch.nextOffset) {
+          return partition.rewind()
+        }
       } catch (error) {
         if (!(await this.#onBatchError(partition, batch, error))) return
         if (fetch.version === version) reader.batchDone()
