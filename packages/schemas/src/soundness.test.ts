@@ -106,7 +106,10 @@ test('Avro, as avsc reads it', { timeout: timeoutMs }, async () => {
         const bytes = old.toBuffer(value)
         expect(own.encode(own.decode(bytes))).toEqual(bytes)
         const theirs = fresh.fromBuffer(bytes, resolver)
-        expect(fresh.toBuffer(resolving.decode(bytes))).toEqual(fresh.toBuffer(theirs))
+        // Where bytes are read as a string, avsc replaces those that are not UTF-8.
+        if (JSON.stringify(theirs).includes('\ufffd'))
+          expect(() => resolving.decode(bytes)).toThrow('it is not UTF-8')
+        else expect(fresh.toBuffer(resolving.decode(bytes))).toEqual(fresh.toBuffer(theirs))
       }
       return true
     },
