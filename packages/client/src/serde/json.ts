@@ -4,18 +4,12 @@
 import { Buffer } from 'node:buffer'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { isChanged, parseJson, withExactNumbers } from './foreign-json.ts'
-import { hasJsonForm, isOpaque, lossIn, refuseLosses } from './json-losses.ts'
+import { hasJsonForm, isOpaque, refuseLosses } from './json-losses.ts'
 import { needsPlainJson, plainJson, validatePlainJson } from './plain-json.ts'
 import type { Serde, SerdeContext } from './serde.ts'
 import { outputOf, pathOf, tryValidating, type Validate, validateParsed } from './validation.ts'
 
 type Path = readonly string[]
-
-/**
- * A value that differs from JSON only by `toJSON`, as with a Date, is read back until this many
- * have passed. Nothing is lost in such a value, and a schema that cannot read it says so.
- */
-const checkedValues = 100
 
 /** The group ends after 64 bytes. No string matches, because its quotes are escaped. */
 const longBuffer = /(\{"type":"Buffer","data":\[(?:\d+,){63}\d+),[\d,]+(?=\]\})/g
@@ -38,16 +32,14 @@ export function json<S extends StandardSchemaV1>(
 ): Serde<StandardSchemaV1.InferInput<S>, StandardSchemaV1.InferOutput<S>>
 export function json(schema?: StandardSchemaV1): Serde<unknown> {
   if (schema === undefined) return { serialize: strictly, deserialize: parse }
-  let passed = 0
   return {
     serialize(value, context) {
       const output = outputOf(schema['~standard'].validate(value))
       if (value === undefined || isJson(value)) return stringify(value, context)
-      const isSpecial = needsPlainJson(value)
-      const text = isSpecial && !isOfQueue(context) ? plainJson(value) : stringify(value, context)
-      if (passed >= checkedValues && !isSpecial && !lossIn(value)) return text
-      // Whether a Buffer arrives may depend on the fields beside it, so each value is checked. Its
-      // first bytes show that, unless the schema rejects them.
+      const isSpecial = !isOfQueue(context) && needsPlainJson(value)
+      const text = isSpecial ? plainJson(value) : stringify(value, context)
+      // Whether a member arrives may depend on the fields beside it, so each value is read back.
+      // For a Buffer, its first bytes show that, unless the schema rejects them.
       const sample = text.replace(longBuffer, '$1')
       try {
         checkReadBack(schema, sample, output, context)
@@ -55,7 +47,6 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
         if (sample.length === text.length) throw error
         checkReadBack(schema, text, output, context)
       }
-      passed += 1
       return text
     },
     deserialize(bytes, context) {
