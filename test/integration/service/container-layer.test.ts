@@ -11,7 +11,7 @@ const files = {
   'package.json': '{ "type": "module", "scripts": { "start": "node probe.js" } }',
   'probe.js': `import { isOnContainersLayer } from '${service}container.ts'
 console.log('on layer: ' + isOnContainersLayer('.'))`,
-  'runner.cjs': "require('child_process').execSync('node probe.js', { stdio: 'inherit' })",
+  'entrypoint.sh': 'echo migrating\nnode probe.js\necho ended',
   'app.js': `import { startInDevelopment } from '${service}development-broker.ts'
 await (await startInDevelopment()).close()
 console.log('started')`,
@@ -25,7 +25,7 @@ function run(command: string, folder = 'image') {
   const mount = 'mount -t overlay -o lowerdir=volume,upperdir=upper,workdir=work overlay image'
   const namespaces = ['--map-root-user', '--pid', '--mount-proc', '--kill-child']
   const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HOME: cwd }
-  const script = `${mount} && cd ${folder} && exec ${command}`
+  const script = `${mount} && cd ${folder} && exec setsid ${command}`
   const result = spawnSync('unshare', [...namespaces, 'sh', '-c', script], { cwd, env })
   // The kernel leaves a folder there that nobody may read.
   spawnSync('chmod', ['-R', 'u+rwx', join(cwd, 'work')])
@@ -39,8 +39,15 @@ describe.skipIf(run('echo works') !== 'works\n')('in a container', () => {
     ['npm start --no-update-notifier', 'image', true],
     ['node probe.js', 'volume', false],
     ['node --input-type=module < probe.js', 'image', false],
-    ["sh -c 'node probe.js; echo more'", 'image', false],
-    ['node runner.cjs', 'image', false],
+    ['sh entrypoint.sh', 'image', true],
+    // An init that starts a session for its command, as dumb-init does.
+    ["sh -c 'setsid sh entrypoint.sh; true'", 'image', true],
+    // An editor's server, which starts a session for each terminal and task.
+    [`sh -c 'sh -c "setsid node probe.js; true"; true'`, 'image', false],
+    ["script -qec 'sh entrypoint.sh' /dev/null", 'image', true],
+    ["script -qec 'sh -i entrypoint.sh' /dev/null", 'image', false],
+    ['env CI=true sh entrypoint.sh', 'image', false],
+    ['env CI=true node probe.js', 'image', true],
   ])('%s in its %s is a service on its layer: %s', { timeout: 60_000 }, (command, folder, is) => {
     expect(run(command, folder)).toContain(`on layer: ${is}`)
   })

@@ -1,5 +1,5 @@
 // Recognizes a service in a plain container, which sets no variable that says so. Being in a
-// container is no sign, because editors' terminals and CI jobs are too. Being its command is.
+// container is no sign, because editors' terminals and CI jobs are too, so the session decides.
 
 import { readFileSync, statfsSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
@@ -7,36 +7,24 @@ import { isAbsolute } from 'node:path'
 /** What statfs reports for overlayfs, on which Docker, Podman and containerd keep their layers. */
 const overlayType = 0x794c7630
 
-/** Commands that only start one program: an init, a package's script, or Docker's shell form. */
-const launchers = [
-  /^(\S*\/)?(docker-init|dumb-init|tini|catatonit|podman-init)\b/,
-  /^((\S*\/)?node )?(\S*\/)?(npm|npx|pnpm|yarn)(\.c?js)? /,
-  /^(\S*\/)?(ba|da)?sh -c [^;&|\n]*$/,
-]
-
-/**
- * Whether this process is the command of a container, and `folder` ends with that container. A
- * program from a pipe or from `--eval` is an experiment, and does not count.
- */
+/** The rule is in docs/reference/default-broker.md#production. */
 export function isOnContainersLayer(folder: string): boolean {
   if (process.platform !== 'linux' || !isAbsolute(process.argv[1] ?? '')) return false
   try {
-    return statfsSync(folder).type === overlayType && isCommand(process.pid)
+    if (statfsSync(folder).type !== overlayType) return false
+    const { group, session, terminal } = statusOf(process.pid)
+    const isTypedInShell = terminal !== 0 && group !== session
+    if (process.pid !== 1 && (isTypedInShell || process.env.CI)) return false
+    // `docker exec` and editors start sessions of their own. So does an init, for its command.
+    return session <= 1 || statusOf(session).parent === 1
   } catch {
     // Without /proc nothing is known, and the caller warns.
     return false
   }
 }
 
-function isCommand(pid: number): boolean {
-  if (pid === 1) return true
-  const read = (path: string): string => readFileSync(`/proc/${path}`, 'utf8')
-  const parent = Number(/^PPid:\s*(\d+)/m.exec(read(`${pid}/status`))?.[1])
-  // The parent of `docker exec` is outside the container.
-  if (!(parent > 0)) return false
-  const command = read(`${parent}/cmdline`).replaceAll('\0', ' ')
-  if (!launchers.some(each => each.test(command))) return false
-  // An init also adopts orphans, which follow its command in this list.
-  const oldestChild = Number.parseInt(read(`${parent}/task/${parent}/children`), 10)
-  return oldestChild === pid && isCommand(parent)
+function statusOf(pid: number): Record<'parent' | 'group' | 'session' | 'terminal', number> {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/^.*\) \S /s, '')
+  const [parent = 0, group = 0, session = 0, terminal = 0] = fields.split(' ').map(Number)
+  return { parent, group, session, terminal }
 }

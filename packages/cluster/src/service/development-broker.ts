@@ -32,7 +32,7 @@ export async function startInDevelopment(): Promise<ServiceBroker> {
   const folder = existsSync(dataDirectory) ? dataDirectory : dirname(dataDirectory)
   if (!process.env.NODE_ENV && isOnContainersLayer(folder)) {
     throw inProduction(
-      `this process is a container's command, and ${dataDirectory} is on the container's own layer`,
+      `a container's command has started this process, and ${dataDirectory} is on the container's own layer`,
     )
   }
   createIgnored(dataDirectory)
