@@ -4,6 +4,8 @@
 import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
 import { claimKey } from './core/names.ts'
 
+export { claimKey }
+
 /** Rises only if an earlier release would restore wrong data, not for objects that it ignores. */
 const format = 1
 

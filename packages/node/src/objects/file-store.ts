@@ -11,6 +11,7 @@ import {
   type WatchedFolder,
 } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
+import { claimKey } from '@klamm/broker/backup-claim'
 import { checkKey, MissingFolderError, missingObject, shortObject } from './keys.ts'
 import { codeOf, type ObjectTasks } from './object-tasks.ts'
 import { inThread } from './object-threads.ts'
@@ -69,11 +70,12 @@ export class FileStore implements ObjectStore {
 
   /**
    * NFS remembers a missing name for up to a minute, although another host may have created it. It
-   * forgets that when the folder is opened. Rejects with MissingFolderError if the root is missing.
+   * forgets that when the folder is opened. Rejects with MissingFolderError.
    */
   async openFolders(key: string, signal: AbortSignal): Promise<void> {
-    const result = await this.#attempt('open', [this.#root, key], signal)
+    const result = await this.#attempt('open', [this.#root, key, key === claimKey], signal)
     if (result === absent) throw new MissingFolderError(this)
+    if (result !== undefined) throw new MissingFolderError(this, result)
   }
 
   /** An open directory has no links left once it is deleted, whatever its path leads to now. */

@@ -8,10 +8,13 @@ export function checkKey(key: string): string {
   throw new ObjectStoreError('corrupt', `${JSON.stringify(key.slice(0, 100))} is not a valid key`)
 }
 
+/** Also for a folder without a backup that may only be a mount point. */
 export class MissingFolderError extends ObjectStoreError {
-  constructor({ location }: ObjectStore) {
-    const remedy = 'mount its file system, or create the folder if this is a new backup'
-    super('unavailable', `the backup's folder ${location} does not exist: ${remedy}`)
+  constructor(
+    { location }: ObjectStore,
+    problem = 'does not exist: mount its file system, or create the folder if this is a new backup',
+  ) {
+    super('unavailable', `the backup's folder ${location} ${problem}`)
   }
 }
 

@@ -5,6 +5,7 @@ import * as fs from 'node:fs'
 import { dirname, join } from 'node:path'
 import { renameFile, syncFile } from '@klamm/base/durable-files'
 import type { ObjectRange } from '@klamm/base/env'
+import { mountProblem } from './mount-points.ts'
 
 /** Marks a file that is still being written. No key has this character. */
 const unfinished = '~'
@@ -99,14 +100,19 @@ function hasHardLinks(root: string): boolean {
   }
 }
 
-/** Opens and closes the folders that lead to `key`. Fails with ENOENT only if `root` is missing. */
-function open(root: string, key: string): void {
+/**
+ * Opens and closes the folders that lead to `key`. Fails with ENOENT only if `root` is missing. For
+ * a claim that is still missing, returns why no backup may begin here.
+ */
+function open(root: string, key: string, isClaim: boolean): string | undefined {
   fs.opendirSync(root).closeSync()
+  if (isClaim && !fs.existsSync(join(root, key))) return mountProblem(root)
   try {
     for (const folder of foldersTo(root, key)) fs.opendirSync(folder).closeSync()
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error
   }
+  return undefined
 }
 
 function flushFolder(path: string): void {
