@@ -21,7 +21,7 @@ export function backupUrl(directory: string): string {
 export function backedUpSpec(directory: string, name: string, restoreIfEmpty = false): ClusterSpec {
   return {
     ...{ dataDirectory: join(directory, name), zones: 1, mode: 'inline', logLevel: 'error' },
-    backup: { url: backupUrl(directory), intervalMs: 200, restoreIfEmpty },
+    backup: { url: backupUrl(directory), intervalMs: 200, restoreIfEmpty, lease: false },
     config: { 'log.retention.ms': -1, 'offsets.retention.minutes': 2_000_000_000 },
   }
 }

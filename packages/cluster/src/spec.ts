@@ -138,6 +138,13 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
   if (data.backup?.restoreIfEmpty && data.dataDirectory === undefined) {
     throw new ConfigError('backup.restoreIfEmpty needs a data directory')
   }
+  if (data.backup?.restoreIfEmpty && data.backup.lease !== false) {
+    throw new ConfigError(
+      'backup.restoreIfEmpty: a cluster on one host holds no lease, so runs that overlap would ' +
+        'lose writes. Use startBroker or "klamm broker", which hold one. If each run ends before ' +
+        'the next starts, you can set `lease: false` in `backup` instead',
+    )
+  }
   const brokers = zones.length * data.brokersPerZone
   const said = checkedConfig(data.config)
   const subnets = subnetsOf(zones, data)

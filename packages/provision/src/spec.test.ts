@@ -8,7 +8,7 @@ import { storePath } from '@klamm/node/security/tls/testing/stores'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ProvisionedCluster } from './control.ts'
 import { startSpec } from './plan/settings.ts'
-import { checkProvision, parseProvision } from './spec.ts'
+import { checkProvision, checkStored, parseProvision } from './spec.ts'
 import { type ProvisionSpec, provisionJsonSchema } from './spec-schema.ts'
 
 const least: ProvisionSpec = {
@@ -16,6 +16,12 @@ const least: ProvisionSpec = {
   network: { subnets: { a: '127.0.1.0/24' } },
   storage: { size: '1GiB' },
 }
+
+test('restoreIfEmpty needs lease: false, except in a spec that is already stored', () => {
+  const spec = { ...least, backup: { url: 'file:///backups/lab', restoreIfEmpty: true } }
+  expect(() => checkProvision(spec)).toThrow('holds no lease')
+  expect(checkStored(spec).backup).toMatchObject({ restoreIfEmpty: true, lease: false })
+})
 
 test('parses sizes with units, and fills in the autoExpand defaults', () => {
   const { storage } = checkProvision({

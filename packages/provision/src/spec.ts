@@ -67,7 +67,11 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
 
 /** Validates the last applied spec, as stored in provision.json. */
 export function checkStored(stored: StoredSpec): CheckedProvision {
-  return checkProvision({ ...stored, users: [] }, stored)
+  // A spec of 0.9.0 lacks `lease`, and could then be neither started nor replaced.
+  const { backup: given } = stored
+  const isRestoring = typeof given === 'object' && given.restoreIfEmpty
+  const backup = isRestoring ? { ...given, lease: false } : given
+  return checkProvision({ ...stored, backup, users: [] }, stored)
 }
 
 /** Checks that the spec is feasible: enough brokers for the replicas, a keystore for TLS. */

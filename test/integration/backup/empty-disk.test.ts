@@ -181,7 +181,7 @@ describe.each(tables)('a backup of %i instances', (size, rows) => {
 
   test.runIf(size === 3)('refuses a copy of one broker that takes no lease', async () => {
     await expect(start(holder.store, { lease: false }).broker).rejects.toThrow(isLarger.fails)
-    const backup = { url: `file://${holder.store}`, restoreIfEmpty: true }
+    const backup = { url: `file://${holder.store}`, restoreIfEmpty: true, lease: false }
     const spec = { zones: 1, mode: 'inline', dataDirectory: temporaryDirectory(root) } as const
     await expect(startCluster({ ...spec, backup })).rejects.toThrow(isLarger.fails)
   })

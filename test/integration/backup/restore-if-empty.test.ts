@@ -18,6 +18,7 @@ import { restoreDirectory } from '@klamm/node/objects/restore-directory'
 import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-ports.ts'
+import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
 import { folderUrl } from './folder-url.ts'
 
@@ -27,6 +28,8 @@ const newDisk = (): string => temporaryDirectory(root)
 const backupIn = (name: string) => {
   return { url: folderUrl(root, name), intervalMs: 3_600_000, restoreIfEmpty: true }
 }
+
+const unleased = (name: string) => ({ ...backupIn(name), lease: false })
 
 function instance(name: string, options: BrokerOptions = {}) {
   const common = { mode: 'inline', logLevel: 'error', env: {} } as const
@@ -64,17 +67,25 @@ test('a cluster of three loses nothing across deploys, and keeps a disk that has
   ] as const
   for (const [run, [mode, dataDirectory]] of runs.entries()) {
     // The last run would start empty if it looked at the backup.
-    const backup = backupIn(run === 2 ? 'unused' : 'cluster')
+    const backup = unleased(run === 2 ? 'unused' : 'cluster')
     await using cluster = await testCluster({ mode, dataDirectory, backup })
     expect(await append(cluster.client())).toBe(run)
   }
 })
 
-/** Unlike a single instance, it has no lease. */
 function clusterOf(name: string, spec: ClusterSpec = {}) {
   const common = { zones: 1, mode: 'inline', dataDirectory: newDisk() } as const
-  return startCluster({ ...common, backup: backupIn(name), ...spec })
+  return startCluster({ ...common, backup: unleased(name), ...spec })
 }
+
+test('a cluster on one host is refused, unless its runs are declared not to overlap', async () => {
+  const [backup, data] = [backupIn('leaseless'), newDisk()]
+  await expect(clusterOf('leaseless', { backup })).rejects.toThrow(/startBroker.*lease: false/)
+  const flags = ['--backup', backup.url, '--restore-if-empty', '--no-console']
+  const { err } = await klamm('up', '--port', `${await freePorts(3)}`, '--data', data, ...flags)
+  expect(err).toMatch(/klamm broker.*klamm restore/)
+  expect([...readdirSync(data), ...readdirSync(join(root, 'leaseless'))]).toEqual([])
+})
 
 test('a cluster whose successor started too early reports that its writes are lost', async () => {
   const errors: string[] = []
@@ -167,7 +178,8 @@ test("nothing starts while the backup's folder is not mounted, or creates it", a
   const preview = { ...restoring, runsAs: 'preview' } as const
   for (const backup of [restoring, { ...restoring, lease: false }, preview, url]) {
     await expect(instance('unused', { dataDirectory, backup })).rejects.toMatchObject(refusal)
-    await expect(clusterOf('unused', { backup })).rejects.toMatchObject(refusal)
+    const spec = { backup: typeof backup === 'string' ? backup : { ...backup, lease: false } }
+    await expect(clusterOf('unused', spec)).rejects.toMatchObject(refusal)
   }
   await using founder = await member('unused', { url })
   const health = async () => JSON.stringify(await founder.health())
@@ -188,7 +200,7 @@ test('a prefix that was claimed but has no point starts empty, with its cluster 
   await expect(instance('claimed-1', other)).rejects.toThrow('the backup of another cluster')
   await using broker = await instance('claimed-1')
   await broker.ready()
-  const backup = backupIn('claimed-2')
+  const backup = unleased('claimed-2')
   await using cluster = await testCluster({ zones: 1, dataDirectory: newDisk(), backup })
   expect([broker.clusterId, cluster.clusterId]).toEqual([clusterId, clusterId])
 })
@@ -202,7 +214,7 @@ test('a store that cannot be read does not count as empty', async () => {
     message: expect.stringContaining('restoreIfEmpty: cannot'),
   }
   await expect(instance('unused', { dataDirectory, backup })).rejects.toMatchObject(problem)
-  const spec = { mode: 'inline', dataDirectory, backup } as const
+  const spec = { mode: 'inline', dataDirectory, backup: { ...backup, lease: false } } as const
   await expect(startCluster(spec)).rejects.toMatchObject(problem)
   expect(readdirSync(dataDirectory).filter(name => !name.startsWith('.'))).toEqual([])
 })

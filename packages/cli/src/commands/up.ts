@@ -92,7 +92,7 @@ export function upCommand(): Command {
       "each broker's memory budget, such as 512MiB; by default its part of half the machine",
     )
     .option('--backup <url>', 'back up continuously to s3://bucket/prefix or file:///path')
-    .option('--restore-if-empty', 'restore that backup first, if the data directory is empty')
+    .addOption(new Option('--restore-if-empty', 'is refused').hideHelp())
     .addOption(new Option('--backup-history <id>', 'has no effect').hideHelp())
     .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', parseNameValue)
     .addOption(
@@ -139,9 +139,12 @@ async function up(options: UpOptions): Promise<void> {
   const users = options.users === undefined ? [] : readUsers(options.users)
   const config = { ...superUserConfig(users, options.config), ...options.config }
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
-  const { durability, data, backup: url, restoreIfEmpty } = options
-  if (restoreIfEmpty && url === undefined) {
-    throw new InvalidArgumentError('--restore-if-empty needs --backup')
+  const { durability, data, backup } = options
+  if (options.restoreIfEmpty) {
+    throw new InvalidArgumentError(
+      'with --restore-if-empty, runs that overlap would lose writes: use "klamm broker" with ' +
+        'backup.restoreIfEmpty, or end the old run and call "klamm restore URL --data DIR" first',
+    )
   }
   const cluster = await startCluster({
     mode: options.mode,
@@ -153,7 +156,7 @@ async function up(options: UpOptions): Promise<void> {
     logLevel: options.logLevel,
     logger: outputLogger(),
     memory: options.memory,
-    backup: url === undefined ? undefined : { url, restoreIfEmpty },
+    backup,
     ...tuningOf(options),
     schemaRegistry: options.schemaRegistryPort !== undefined && {
       port: options.schemaRegistryPort,

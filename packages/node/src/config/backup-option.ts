@@ -32,7 +32,7 @@ export interface BackupOptions {
   /**
    * Restores the newest point at the start, if the data directory is empty. A single instance takes
    * over from one that is still running. With `join`, that happens only if no instance of the
-   * cluster is left. For `startCluster`, the previous run must have ended. Default: false.
+   * cluster is left. `startCluster` needs `lease: false`. Default: false.
    */
   readonly restoreIfEmpty?: boolean | undefined
   /**
@@ -108,7 +108,7 @@ const fields = z.strictObject(
       .optional()
       .describe(
         'Restores the newest point at the start, if the data directory is empty. With `join`, ' +
-          'only if no instance of the cluster is left. On one host, the previous run must have ended.',
+          'only if no instance of the cluster is left. A cluster on one host needs `lease: false`.',
       ),
     leaseMs: z
       .number()
