@@ -26,8 +26,9 @@ function mountsIn(file: string): Map<string, string> {
   let text = ''
   try {
     text = readFileSync(file, 'utf8')
-  } catch {
+  } catch (error) {
     // Only Linux has both tables, and a host may keep its fstab from users.
+    if (!['ENOENT', 'EACCES', 'ERR_ACCESS_DENIED'].includes(Object(error).code)) throw error
   }
   const rows = [...text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*)[ \t]+(\S+)/gm)]
   return new Map(rows.map(([, at = '', type = '']) => [resolve(at.replaceAll('\\040', ' ')), type]))
