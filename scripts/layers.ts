@@ -172,7 +172,7 @@ const nodeImporters: readonly Permission[] = [
   {
     files: [
       'packages/node/src/config/backup-url.ts',
-      'packages/node/src/objects/{file-store,object-tasks,object-thread-main}.ts',
+      'packages/node/src/objects/{file-store,mount-points,object-tasks,object-thread-main}.ts',
       'packages/node/src/objects/restore-directory.ts',
     ],
     why: 'the real object stores',
