@@ -117,6 +117,45 @@ test('a broker serves old records and takes new ones while no descriptor is free
   expect(JSON.parse(await outputOf(program))).toEqual([true, [], true])
 })
 
+/** A thread that takes every descriptor for 3 s, including those that the broker closes. */
+const shortage = `const { Worker } = await import('node:worker_threads')
+    const { once } = await import('node:events')
+    const hog = new Worker(\`const { closeSync, openSync } = require('node:fs')
+      const { parentPort } = require('node:worker_threads')
+      const taken = []
+      const take = () => { try { for (;;) taken.push(openSync('main.mjs')) } catch {} }
+      Error.stackTraceLimit = 0
+      take()
+      parentPort.postMessage('taken')
+      for (const end = Date.now() + 3000; Date.now() < end; ) take()
+      taken.forEach(each => closeSync(each))\`, { eval: true })
+    await once(hog, 'message')`
+
+test('a queue that must open files outlasts 3 s without a free descriptor', async () => {
+  const program = `const config = { 'log.dir.max.bytes': 256 * 2 ** 20 }
+    const start = () => klamm.startCluster({ zones: 1, dataDirectory: 'data', config })
+    let cluster = await start()
+    let queue = await cluster.client().queue('a')
+    const count = 160
+    for (let i = 0; i < count; i++) await queue.add('a', 'x'.repeat(500_000), { priority: i % 20 })
+    await cluster.close()
+    cluster = await start()
+    setInterval(() => cluster.failures.length > 0 && process.exit(1), 100).unref()
+    queue = await cluster.client().queue('a')
+    let [seen, isShort] = [0, false]
+    queue.worker(async () => {
+      while (!isShort) await new Promise(resolve => setTimeout(resolve, 10))
+      seen++
+    })
+    while ((await queue.getSummary()).counts.active === 0);
+    ${shortage}
+    isShort = true
+    while (seen < count) await new Promise(resolve => setTimeout(resolve, 10))
+    await cluster.close()
+    console.log(cluster.failures.length)`
+  expect(await outputOf(program)).toBe('0\n')
+})
+
 test('clients cannot take the descriptors that a broker needs for its segments', async () => {
   const program = `import { once } from 'node:events'
     import { connect } from 'node:net'

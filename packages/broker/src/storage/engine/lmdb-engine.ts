@@ -16,7 +16,7 @@ import { nodeClock, systemCode } from '@klamm/base/node'
 import { deviceBytes, freeBytes } from '../disk/disk-files.ts'
 import { checkExisting } from './check-existing.ts'
 import { DataDirectory } from './data-directory.ts'
-import { hasDescriptors } from './descriptors.ts'
+import { afterShortage, blockDuringShortage, hasDescriptors } from './descriptors.ts'
 import { DirectCommits } from './direct-commits.ts'
 import { sharedFile } from './disk-tasks.ts'
 import { DiskThreads } from './disk-threads.ts'
@@ -38,7 +38,7 @@ export interface LmdbEngineOptions {
    */
   readonly durability: Durability
   readonly log?: Logger
-  /** Set if no application shares the event loop, which may then wait a moment for a flush. */
+  /** Set if no application shares the event loop, which may then wait for a flush or a descriptor. */
   readonly ownsThread?: boolean
   /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
@@ -57,9 +57,6 @@ export interface LmdbEngineOptions {
 const ampleFreeBytes = 1024 ** 3
 const freeBytesCacheMs = 50
 
-/** Enough for a new segment, its journal and the flush of their directories, with a margin. */
-const descriptorsToOpen = 16
-
 /** Opens a storage engine on a data directory. Only one engine at a time can use a directory. */
 export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
   return new Engine(options)
@@ -72,6 +69,8 @@ class Engine implements StorageEngine {
   readonly #directory: DataDirectory
   readonly #disk: DiskThreads
   readonly #log: Logger
+  /** Never blocks an application's thread, which is the one that could close its files. */
+  readonly #outlastShortage: () => boolean
   readonly #direct: DirectCommits | undefined
   readonly #files: OpenFiles
   readonly #journals: Journals
@@ -96,10 +95,12 @@ class Engine implements StorageEngine {
     this.#log = log
     this.#clock = clock
     this.#files = new OpenFiles(options.maxOpenFiles)
+    this.#outlastShortage = options.ownsThread === true ? blockDuringShortage : () => false
     this.reads = new LmdbReads({
       pathOf: name => this.#directory.environmentPath(name),
       find: name => this.#open.get(name),
       files: this.#files,
+      outlastShortage: this.#outlastShortage,
     })
     this.#direct = durability === 'os' ? new DirectCommits(clock) : undefined
     using stack = new DisposableStack()
@@ -123,6 +124,7 @@ class Engine implements StorageEngine {
     assert(/^[a-z0-9-]{1,64}$/.test(name), 'a database name must match [a-z0-9-]{1,64}', () => name)
     assert(!this.#open.has(name), 'the database is already open', () => name)
     this.reads.forget(name)
+    if (!this.canOpen()) this.#outlastShortage()
     const isAppendOnly = options.appendOnly === true
     const path = this.#directory.environmentPath(name)
     const leftOver = isAppendOnly && this.#directory.exists(name) ? readJournals(path) : undefined
@@ -191,15 +193,16 @@ class Engine implements StorageEngine {
   }
 
   canOpen(): boolean {
-    if (!hasDescriptors(descriptorsToOpen)) this.reads.forget()
+    if (!hasDescriptors()) this.reads.forget()
     this.reads.spare.take()
-    return hasDescriptors(descriptorsToOpen)
+    return hasDescriptors()
   }
 
   async drop(name: string, reason?: 'damaged'): Promise<void> {
     this.#ensureOpen()
     assert(!this.#open.has(name), 'cannot drop a database that is open', () => name)
     try {
+      if (!hasDescriptors()) await afterShortage()
       for (const read of this.reads.running) await read
       this.reads.forget(name)
       // That file may have had the spare descriptor.

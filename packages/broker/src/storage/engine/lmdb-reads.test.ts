@@ -1,6 +1,7 @@
 // Tests reads that do not wait, and loads, on real files. The tests evict only their own files.
 
-import { closeSync, existsSync, fsyncSync, openSync, readdirSync, writeFileSync } from 'node:fs'
+import fs, { closeSync, existsSync, fsyncSync, openSync, readdirSync, writeFileSync } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { join } from 'node:path'
 import { BufferOwner, concatBytes, seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
@@ -189,4 +190,35 @@ test('lookups reuse the memory of leaves, but not while a range has views of it'
   expect(allocate.mock.calls.filter(([size]) => size === 64 * 1024)).toEqual([])
   expect(views).toEqual(values.slice(0, 20))
   await store.close()
+})
+
+test('reads that may wait, new files and removals outlast a shortage of descriptors', async () => {
+  const directory = temporaryDirectory()
+  const engine = openLmdbEngine({ directory, durability: 'memory', ownsThread: true })
+  onTestFinished(() => engine.close())
+  const part = { name: 'old', key: sequenceKey(0), from: 0, length: 1 }
+  const old = engine.open('old', { appendOnly: true })
+  await old.commit([{ key: part.key, value: Uint8Array.of(7) }])
+  await old.close()
+  const open = fs.openSync
+  let refusals = 0
+  const spy = vi.spyOn(fs, 'openSync').mockImplementation((...args) => {
+    if (refusals === 0) return open(...args)
+    refusals--
+    throw Object.assign(new Error('too many open files'), { code: 'EMFILE' })
+  })
+  syncBuiltinESMExports()
+  onTestFinished(() => {
+    spy.mockRestore()
+    syncBuiltinESMExports()
+  })
+  const target = new Uint8Array(1)
+  refusals = 10
+  expect(engine.reads?.copy(part, target, false)).toBe('uncached')
+  expect([engine.reads?.copy(part, target, true), target[0]]).toEqual(['copied', 7])
+  refusals = 10
+  engine.open('new', { appendOnly: true })
+  refusals = 10
+  await engine.drop('old')
+  expect([refusals, engine.list()]).toEqual([0, ['new']])
 })

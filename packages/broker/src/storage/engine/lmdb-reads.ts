@@ -14,7 +14,7 @@ import { SpareDescriptor } from './descriptors.ts'
 import { LmdbFile } from './lmdb-file.ts'
 import type { OpenFiles, Suspendable } from './open-files.ts'
 import { pageCache } from './page-cache.ts'
-import { readWaits, withoutWaiting } from './readable-file.ts'
+import { readsMayWait, readWaits, withoutWaiting } from './readable-file.ts'
 
 /** By file. The key is in Latin-1, because a message with many typed arrays is slow to send. */
 export type ReadTask = readonly (readonly [
@@ -39,6 +39,8 @@ export interface LmdbReadsOptions {
   /** The environment, if it is open. */
   readonly find: (name: string) => Environment | undefined
   readonly files: OpenFiles
+  /** Returns whether file descriptors have become free. */
+  readonly outlastShortage: () => boolean
 }
 
 /** Opening a segment as an environment would check and flush it on the event loop. */
@@ -98,14 +100,17 @@ export class LmdbReads implements DiskReads {
     }
   }
 
-  /** Frees a file descriptor for `needy`, by closing a file that is only read or the spare one. */
+  /**
+   * Frees a file descriptor for `needy`, by closing a file that is only read or the spare one.
+   * Another thread may take each of them first, and then only waiting is left.
+   */
   readonly makeRoom = (needy: LmdbFile): boolean => {
     for (const [name, { file }] of this.#sealed) {
       if (file === needy) continue
       this.forget(name)
       return true
     }
-    return this.spare.release()
+    return this.spare.release() || (readsMayWait() && this.#options.outlastShortage())
   }
 
   #sealedFile(name: string): LmdbFile {

@@ -32,6 +32,8 @@ export function withoutWaiting(read: () => CopyResult): CopyResult {
   }
 }
 
+export const readsMayWait = (): boolean => refusal === undefined
+
 export class ReadableFile implements Disposable {
   readonly #path: string
   readonly descriptor: number
