@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { dependencyProtocol } from './dependency-protocols.ts'
+import { parsePlan } from './plan.ts'
 
 const startup = Buffer.from('0000000800030000', 'hex')
 const sslRequest = Buffer.from('0000000804d2162f', 'hex')
@@ -65,6 +66,22 @@ test('the names of Redis and HTTP requests have no keys, tokens or queries', () 
   expect(names(command('auth'), command('incr'), command('brpop'))).toEqual(['INCR'])
   const request = 'POST /v1/hooks/Xy12?key=secret HTTP/1.1\r\nAuthorization: secret\r\n\r\n'
   expect(names(request, 'its body')).toEqual(['POST /v1/hooks/*'])
+})
+
+test('no word of a path appears in a name unless it is a common one', () => {
+  const paths = ['/users/alice', '/reset/opensesame', '/alice/orders', '/a/1/zig', '/a/1/zag']
+  const found = names(...paths.map(path => `GET ${path} HTTP/1.1\r\n\r\n`))
+  expect(found.join()).not.toMatch(/alice|sesame|zig/)
+  expect(found[0]).toMatch(/^GET \/users\/~\w{3}$/)
+  expect(new Set(found).size).toBe(paths.length)
+})
+
+test('`only` takes a path as a report has it, or with its words', () => {
+  const [name] = names('GET /orders/7/zig HTTP/1.1\r\n\r\n')
+  for (const text of [name, 'GET /orders/*/zig'])
+    expect(parsePlan(`fail:API ${text}#2`)).toEqual([
+      { kind: 'fail', point: `API ${name}`, nth: 2 },
+    ])
 })
 
 test('other protocols and TLS have requests without details', () => {

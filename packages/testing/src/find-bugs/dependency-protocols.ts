@@ -1,8 +1,9 @@
 // Names the requests to a dependency. The first bytes of a connection tell its protocol. A name has
-// only verbs, tables and paths, and no values, keys, headers or queries. Programs keep names and
+// only verbs, tables and routes, and no values, keys, headers or queries. Programs keep names and
 // numbers in `only` and `skip`, so a request that a release has not counted needs a new name.
 
 import { endOfMongo, endOfPostgres, endOfRedis, Framer } from './framing.ts'
+import { requestName } from './path-names.ts'
 import type { Protocol, Request } from './relay.ts'
 import { statementName, unnamedInSql } from './statement-names.ts'
 
@@ -126,12 +127,11 @@ function mysql(): Namer {
 }
 
 const http: Namer = ([chunk]) => {
-  const [, method, path] = httpLine.exec(chunk?.toString('latin1') ?? '') ?? []
+  const [, method = '', path] = httpLine.exec(chunk?.toString('latin1') ?? '') ?? []
   if (path === undefined) return undefined
-  const parts = path.split('/', 8).map(part => (/^([a-z_.-]{0,20}|v\d)$/.test(part) ? part : '*'))
   const respond =
     'HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n'
-  return { name: `${method} ${parts.join('/')}`, refuse: () => ({ error: 'status 503', respond }) }
+  return { name: requestName(method, path), refuse: () => ({ error: 'status 503', respond }) }
 }
 
 const redis: Namer = messages => {

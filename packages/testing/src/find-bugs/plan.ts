@@ -1,6 +1,7 @@
 // Which faults a search tries, in which order, and their names.
 
 import { reject } from '@klamm/cluster/internal/faults/checks'
+import { withoutRareWords } from './path-names.ts'
 
 /** In the order in which they are tried. */
 const kinds = ['kill', 'freeze', 'fail', 'lose', 'delay', 'term'] as const
@@ -68,10 +69,12 @@ export function nameOf(plan: Plan): string {
 }
 
 export function parsePlan(name: string): Plan {
-  return name.split(' + ').map(part => {
-    const [, word, point = '', nth = 1] = /^(\w+):(.+?)(?:#([1-9]\d*))?$/.exec(part.trim()) ?? []
-    const kind = kinds.find(each => each === word)
-    if (kind !== undefined) return { kind, point, nth: Number(nth) }
-    return reject('only', "a fault from a report, such as 'kill:Kafka OffsetCommit orders'", name)
-  })
+  return withoutRareWords(name)
+    .split(' + ')
+    .map(part => {
+      const [, word, point = '', nth = 1] = /^(\w+):(.+?)(?:#([1-9]\d*))?$/.exec(part.trim()) ?? []
+      const kind = kinds.find(each => each === word)
+      if (kind !== undefined) return { kind, point, nth: Number(nth) }
+      return reject('only', "a fault from a report, such as 'kill:Kafka OffsetCommit orders'", name)
+    })
 }

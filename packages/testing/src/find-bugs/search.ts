@@ -17,6 +17,7 @@ import {
   unseenResult,
   withWaiver,
 } from './gaps.ts'
+import { withoutRareWords } from './path-names.ts'
 import { cheapFirst, faultsAt, maxNth, nameOf, orderPairs, type Plan, parsePlan } from './plan.ts'
 import { type Sent, suspectsIn, timerPauseMs } from './polls.ts'
 import { bugText, eventsOf, passText, type Result, runText } from './report.ts'
@@ -115,7 +116,8 @@ class Search {
     // `only` may name a slow poll.
     for (const { point } of only ?? [])
       if (!points.includes(point)) this.#service.polling.delete(point)
-    const isWanted = (plan: Plan): boolean => !skip.some(text => nameOf(plan).includes(text))
+    const isWanted = (plan: Plan): boolean =>
+      !skip.some(text => nameOf(plan).includes(withoutRareWords(text)))
     const all = faultsAt(points, instances).map(fault => [fault])
     const { startMs, startKeys } = this.#service
     const singles = only ? [only] : cheapFirst(all.filter(isWanted), startMs)

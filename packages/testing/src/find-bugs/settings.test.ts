@@ -49,8 +49,8 @@ test('the passwords of URLs and variables are hidden', () => {
 })
 
 test('the name of a pair of faults selects that pair', () => {
-  const pair = faultsAt(['API GET /a/*', 'API GET /a/*'], 1).slice(1, 3)
-  expect(nameOf(pair)).toBe('kill:API GET /a/*#2 + fail:API GET /a/*')
+  const pair = faultsAt(['API GET /api/*', 'API GET /api/*'], 1).slice(1, 3)
+  expect(nameOf(pair)).toBe('kill:API GET /api/*#2 + fail:API GET /api/*')
   expect(settings({ only: nameOf(pair) }).only).toEqual(pair)
 })
 
