@@ -9,6 +9,7 @@ export { describeFeatures } from './admin/features.ts'
 export { requestLeaders } from './admin/leaders.ts'
 export { errorOf } from './admin/results.ts'
 export { settleMany } from './admin/retry-loop.ts'
+export { startOffsetMetadata } from './consumer/commit/auto-commit.ts'
 export {
   type FetchedBatch,
   type FetchedRecords,

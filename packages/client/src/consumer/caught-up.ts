@@ -2,6 +2,7 @@
 // for its positions to reach them.
 
 import { type FoundOffset, listOffsets } from '../admin/topic-offsets.ts'
+import { KafkaError } from '../errors.ts'
 import { isOtherTopic } from '../metadata/topic-info.ts'
 import { retrying } from '../network/retry.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
@@ -16,6 +17,7 @@ export async function caughtUp<K, V>(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   await engine.joined(signal)
+  if (engine.group !== undefined && engine.owned.size === 0) await checkTopics(engine, signal)
   const topicIds = new Map([...engine.owned].map(([key, { fetch }]) => [key, fetch.topicId]))
   const ends = await unlessAborted(endsOf(engine), signal)
   const isCaughtUp = (): boolean =>
@@ -25,6 +27,18 @@ export async function caughtUp<K, V>(
       return isOtherTopic(topicIds.get(owned.key), owned.fetch.topicId)
     })
   await engine.until(isCaughtUp, signal)
+}
+
+/** A member may have no partitions because others have them all, or because a name is wrong. */
+async function checkTopics<K, V>(
+  { core, topics }: Engine<K, V>,
+  signal?: AbortSignal,
+): Promise<void> {
+  const [topic] = topics
+  if (topic === undefined || [...topics].some(name => core.metadata.cached(name))) return
+  if ((await core.metadata.topics(topics, { signal })).length > 0) return
+  const message = `cannot catch up: topic ${topic} does not exist; check the name, or create it`
+  throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message)
 }
 
 async function endsOf<K, V>(engine: Engine<K, V>): Promise<readonly FoundOffset[]> {

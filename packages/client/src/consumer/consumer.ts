@@ -312,7 +312,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   /**
    * Resolves when the consumer has processed every message that its assigned partitions held at the
    * time of this call. This method does not start consuming, so also use `run` or an iterator.
-   * Rejects with the consumer's fatal error, or with ERR_ABORTED.
+   * Messages before its start do not count; see `fromBeginning`. Rejects with the consumer's fatal
+   * error, with ERR_ABORTED, or with UNKNOWN_TOPIC_OR_PARTITION if none of a group's topics exists.
    */
   async caughtUp(options: SignalOptions = {}): Promise<void> {
     checkOptions('consumer.caughtUp', options)

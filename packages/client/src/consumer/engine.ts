@@ -158,6 +158,10 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     delivery.setBatching(waits ? new Batching(limits, core.env.clock, driver, onDue) : undefined)
   }
 
+  get topics(): ReadonlySet<string> {
+    return this.#subscription.topics
+  }
+
   /** The currently assigned partitions, by `topic-partition`. */
   get owned(): ReadonlyMap<string, OwnedPartition<K, V>> {
     return this.assignment.owned

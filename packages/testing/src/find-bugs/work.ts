@@ -6,6 +6,7 @@ import type { Kafka, Queue } from '@klamm/client'
 import { helperClientId } from '@klamm/cluster/internal/faults/fault'
 import type { Fault } from '@klamm/cluster/internal/faults/injected-fault'
 import type { TestCluster } from '../test-cluster/test-cluster.ts'
+import { waitForZeroLag } from '../test-cluster/waits.ts'
 
 interface TopicEntry {
   readonly name?: string | null
@@ -22,7 +23,6 @@ export class Work {
   readonly queueTopics = new Set<string>()
   /** The APIs and versions of the service's requests that the brokers do not support. */
   readonly refusals = new Set<string>()
-  readonly #cluster: TestCluster
   readonly #kafka: Kafka
   /** The log of OffsetFetch requests, which tell the topics of each group. */
   readonly #offsetFetches: Fault
@@ -30,7 +30,6 @@ export class Work {
   readonly #queues = new Map<string, Queue>()
 
   constructor(cluster: TestCluster, offsetFetches: Fault) {
-    this.#cluster = cluster
     this.#kafka = cluster.client({ clientId: helperClientId })
     this.#offsetFetches = offsetFetches
   }
@@ -72,7 +71,8 @@ export class Work {
     const topics = [...new Set(own.flatMap(each => each.topics))]
     if (topics.length === 0) return false
     try {
-      await this.#cluster.waitForZeroLag(groupId, topics, { timeoutMs: lagWaitMs })
+      // A group that reads nothing has no work left; the search reports it as a gap.
+      await waitForZeroLag(this.#kafka, nodeClock, groupId, topics, { timeoutMs: lagWaitMs }, true)
       return false
     } catch (error) {
       if (error instanceof TimeoutError) return true

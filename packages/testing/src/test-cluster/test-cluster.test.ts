@@ -83,6 +83,26 @@ describe('a shared test cluster', () => {
     await running
   })
 
+  test('a group that has read nothing never reaches zero lag', async () => {
+    const [topic, groupId] = [cluster.uniqueName(), cluster.uniqueName()]
+    const wait = () => cluster.waitForZeroLag(groupId, topic, { timeoutMs: 2_000 })
+    await cluster.seed({ [topic]: { numPartitions: 2 } })
+    await expect(wait()).rejects.toThrow('the topics have no records')
+    await cluster.seed({ [topic]: { messages: ['a', 'b'] } })
+    await using consumer = cluster.client().consumer({ groupId, topics: [topic] })
+    void consumer.run({ eachMessage() {} })
+    await consumer.joined()
+    await expect(wait()).rejects.toThrow('set fromBeginning')
+    await cluster.seed({ [topic]: { messages: ['c'] } })
+    await cluster.waitForZeroLag(groupId, topic, patient)
+  })
+
+  test('a group does not catch up with a misspelt topic', async () => {
+    const groupId = cluster.uniqueName()
+    await using consumer = cluster.client().consumer({ groupId, topics: ['odrers'] })
+    await expect(consumer.caughtUp()).rejects.toThrow('topic odrers does not exist')
+  })
+
   test('aborted records and transaction markers count neither as records nor as lag', async () => {
     const [topic, groupId] = [cluster.uniqueName(), cluster.uniqueName()]
     await cluster.seed({ [topic]: { messages: ['plain'] } })

@@ -54,7 +54,7 @@ export interface TestHelpers {
   ): Promise<Message<K, V>[]>
   /**
    * Resolves when the group's committed offsets have reached the end of every partition of the
-   * topics.
+   * topics, and the group has read at least one record.
    */
   waitForZeroLag(
     groupId: string,

@@ -3,6 +3,7 @@
 
 import { type Clock, ConfigError, checkOptions, TimeoutError, untilAborted } from '@klamm/base/env'
 import type { Admin, Deserializer, Kafka, Message, TopicPartition } from '@klamm/client'
+import { startOffsetMetadata } from '@klamm/client/internal'
 import { checkPositive, checkText } from '@klamm/cluster/internal/faults/checks'
 
 /** Options of the test cluster's waiting methods. */
@@ -89,7 +90,7 @@ interface Lag extends TopicPartition {
 
 /**
  * Resolves when the group's committed offsets have reached the end of every partition of the
- * topics.
+ * topics. Unless `mayReadNothing` is set, the group must have read a record on its way there.
  */
 export async function waitForZeroLag(
   kafka: Kafka,
@@ -97,6 +98,7 @@ export async function waitForZeroLag(
   groupId: string,
   topics: string | readonly string[],
   options: WaitOptions = {},
+  mayReadNothing = false,
 ): Promise<void> {
   checkOptions('waitForZeroLag', options)
   checkText('groupId', groupId)
@@ -108,33 +110,41 @@ export async function waitForZeroLag(
     await using admin = kafka.admin()
     let checked = ''
     for (;;) {
-      const lags = await lagsOf(admin, groupId, names, signal)
-      if (lags.length === 0) return
-      state = describeLags(lags)
+      const { lags, hasRecords, hasRead } = await progressOf(admin, groupId, names, signal)
+      state = lags.length > 0 ? describeLags(lags) : hasRecords ? startedAtEnd : noRecords
       const offsets = JSON.stringify(lags)
-      if (offsets !== checked && (await areOnlyMarkers(kafka, lags, signal))) return
-      checked = offsets
+      if ((hasRead || mayReadNothing) && offsets !== checked) {
+        if (lags.length === 0 || (await areOnlyMarkers(kafka, lags, signal))) return
+        checked = offsets
+      }
       await clock.sleep(pollMs, signal)
     }
   })
 }
 
-async function lagsOf(
+const noRecords = 'it has read nothing, because the topics have no records; check their names'
+const startedAtEnd =
+  'it has read nothing, because it started after the last record; set fromBeginning: true, or send after joined()'
+
+async function progressOf(
   admin: Admin,
   groupId: string,
   topics: readonly string[],
   signal: AbortSignal,
-): Promise<Lag[]> {
+): Promise<{ lags: Lag[]; hasRecords: boolean; hasRead: boolean }> {
   const lags: Lag[] = []
+  let [hasRecords, hasRead] = [false, false]
   // Read committed offsets before end offsets, so a record that arrives in between counts as lag.
   for (const { topic, partitions } of await admin.fetchOffsets({ groupId, topics }, { signal })) {
+    hasRead ||= partitions.some(each => each.offset > 0 && each.metadata !== startOffsetMetadata)
     const offsets = new Map(partitions.map(({ partition, offset }) => [partition, offset]))
     for (const { partition, low, high } of await admin.fetchTopicOffsets(topic, { signal })) {
       const committed = offsets.get(partition) ?? -1
+      hasRecords ||= low < high
       if (Math.max(committed, low) < high) lags.push({ topic, partition, committed, end: high })
     }
   }
-  return lags
+  return { lags, hasRecords, hasRead }
 }
 
 /**

@@ -4,10 +4,14 @@ import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
 import type { CommitOwner, Commits } from './commits.ts'
 
+/** The metadata of an offset at which a group has started, without reading what precedes it. */
+export const startOffsetMetadata = 'klamm.start'
+
 /** A partition and its position. */
 export interface PartitionProgress extends CommitOwner {
   readonly isCommitDue: boolean
   readonly awaitsHook?: boolean
+  readonly awaitsStartCommit?: boolean
   readonly fetch: CommitOwner['fetch'] & {
     readonly position: number
     readonly positionEpoch: number
@@ -60,13 +64,14 @@ export class AutoCommit {
     const due = new Map(
       [...partitions].filter(each => each.isCommitDue).map(each => [each.key, each]),
     )
-    const offsets = [...due.values()].map(({ topic, partition, fetch }) => {
+    const offsets = [...due.values()].map(({ topic, partition, fetch, awaitsStartCommit }) => {
       const { topicId, position: offset, positionEpoch } = fetch
       // At offset 0, commit leader epoch 0 in place of -1, the value for an empty partition. The
       // group later uses its committed offsets to detect newly added partitions. That detection, in
       // `NewPartitions.infer`, works only if at least one of the topic's offsets has an epoch.
       const leaderEpoch = offset === 0 ? Math.max(0, positionEpoch) : positionEpoch
-      return { topic, topicId, partition, offset, leaderEpoch }
+      const metadata = awaitsStartCommit && offset > 0 ? startOffsetMetadata : undefined
+      return { topic, topicId, partition, offset, leaderEpoch, metadata }
     })
     await this.#commits.commit(offsets, ({ topic, partition }) => due.get(`${topic}-${partition}`))
   }
