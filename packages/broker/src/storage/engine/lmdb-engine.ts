@@ -38,7 +38,7 @@ export interface LmdbEngineOptions {
    */
   readonly durability: Durability
   readonly log?: Logger
-  /** Set if no application shares the event loop, which may then wait for a flush or a descriptor. */
+  /** Set if no application shares the event loop, which may then wait for a flush or a file. */
   readonly ownsThread?: boolean
   /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
