@@ -294,11 +294,75 @@ describe('shrinking', () => {
     cluster.run(replaceAfterMs - 1_000)
     expect(stateOf(cluster)).toEqual(whole)
     cluster.run(4_000)
-    expect(stateOf(cluster)).toEqual({ replicas: [1, 2], voters: [1], defaults: '2/1' })
+    expect(stateOf(cluster)).toEqual({ replicas: [1, 2], voters: [1], defaults: '2/2' })
     expect([
       cluster.image.cluster.sortedIds(),
       cluster.image.configs.of('broker', '3').size,
     ]).toEqual([[1, 2], 0])
+  })
+
+  describe('two copies', () => {
+    const expectConfig = 'klamm.autopilot.expected.brokers'
+    const soon = { 'klamm.autopilot.replace.after.ms': 20_000 }
+    const lose = (cluster: PilotedCluster, id: number, how: 'stop' | 'vanish') => {
+      if (how === 'stop') {
+        cluster.set(id, { intent: 'stop' })
+        cluster.run(2_000)
+        expect(cluster.controller.handOver(id)).toBe('done')
+      }
+      cluster.down([id], how === 'stop' ? 'shutDown' : how)
+      cluster.run(5_000)
+      cluster.failOver()
+      cluster.run(30_000)
+      return defaultsOf(cluster)
+    }
+
+    test.each([
+      [3, 'vanish', '2/2'],
+      [3, 'stop', '2/2'],
+      [1, 'vanish', '2/2'],
+      [2, 'stop', '2/1'],
+    ] as const)('with expect %i, a %s of one of three leaves %s', (count, how, defaults) => {
+      expect(lose(clusterOf(3, { ...soon, [expectConfig]: count }), 3, how)).toBe(defaults)
+    })
+
+    test('are needed after a second loss too, until an instance takes its place', () => {
+      const cluster = clusterOf(3, { ...soon, [expectConfig]: 3 })
+      expect([lose(cluster, 3, 'vanish'), lose(cluster, 2, 'vanish')]).toEqual(['2/2', '2/2'])
+      expect(cluster.replicasOf('orders')).toEqual([[1, 2]])
+      cluster.up([4])
+      cluster.run(5_000)
+      expect(stateOf(cluster)).toEqual({ replicas: [1, 4], voters: [1], defaults: '2/2' })
+    })
+
+    test('are given up for a lower expect', () => {
+      const cluster = clusterOf(3, { ...soon, [expectConfig]: 3 })
+      for (const id of [3, 2]) lose(cluster, id, 'vanish')
+      cluster.alter('broker', '', { [expectConfig]: '1' })
+      cluster.run(2_000)
+      expect(stateOf(cluster)).toEqual({ replicas: [1], voters: [1], defaults: '1/1' })
+    })
+
+    test('are given up when all but one have shut down, and needed when a second runs', () => {
+      const cluster = clusterOf(3, { ...soon, [expectConfig]: 3 })
+      expect([lose(cluster, 3, 'stop'), lose(cluster, 2, 'stop')]).toEqual(['2/2', '1/1'])
+      cluster.up([4])
+      cluster.run(5_000)
+      expect(defaultsOf(cluster)).toBe('2/2')
+    })
+
+    test('do not hold up the deploy of a service that expects two instances', () => {
+      const cluster = clusterOf(3, { ...soon, [expectConfig]: 2 })
+      expect(lose(cluster, 3, 'vanish')).toBe('2/2')
+      cluster.set(2, { intent: 'stop' })
+      cluster.run(250)
+      expect(defaultsOf(cluster)).toBe('2/1')
+    })
+
+    test('are not needed after an instance has left', () => {
+      const cluster = clusterOf(3, { [expectConfig]: 3 })
+      expect([leave(cluster, [3]), defaultsOf(cluster)]).toEqual([['done'], '2/1'])
+    })
   })
 
   test('a broker with the only copy of a partition is not forgotten, and that is said once', () => {

@@ -14,7 +14,7 @@ import type { MetadataRecord } from '../records/records.ts'
 import { DeployWindow, successorsOf } from './arrivals.ts'
 import { chooseDataBrokers, type DataBrokers } from './data-brokers.ts'
 import { historyRecords } from './decision-history.ts'
-import { followDefaults } from './defaults.ts'
+import { followDefaults, type Shrinkage } from './defaults.ts'
 import { evenOut } from './even-out.ts'
 import { expectedSize, shortfallOf } from './expected-size.ts'
 import { handOverOf } from './hand-over.ts'
@@ -96,12 +96,19 @@ export class Autopilot {
     const current = before?.data ?? [...holders, ...voterIds]
     const { members, lastId } = withLastStaying(present, current, [...holders, ...voterIds])
     const most = config.dataBrokers
-    const data = chooseDataBrokers({ members: [...members.values()], current, holders, most })
+    const all = [...members.values()]
+    const staying = all.filter(each => !isStopping(before, each)).map(({ id }) => id)
+    const awaited = (before?.expected ?? 0) >= fullReplication ? staying : []
+    const data = chooseDataBrokers({ members: all, current, holders, most, awaited })
+    const shrinkage = {
+      isShort: expectedSize(before, data.ids, members, config) >= fullReplication,
+      isAnnounced: most < fullReplication || !current.every(id => staying.includes(id)),
+    }
     const hasTopics = image.topics.size > 0
     const { nowMs } = input
     const arrivals = this.#deployWindow.arrivals({ before, members, config, hasTopics, nowMs })
     const successors = successorsOf(arrivals, members, config).map(({ id }) => id)
-    const work = this.#work(state, { members, data: data.ids, successors })
+    const work = this.#work(state, { members, data: data.ids, successors }, shrinkage)
     const wanted = wantedVoters(members, data.ids, voterIds, work.hasSoleCopies)
     if (work.copying.size === 0) this.#deployWindow.copied(arrivals, nowMs)
     const round = { ...input, state, config, members, data, voterIds, wanted, arrivals, work }
@@ -158,21 +165,22 @@ export class Autopilot {
     }
   }
 
-  #work(state: ControllerState, brokers: Brokers): Work {
+  #work(state: ControllerState, brokers: Brokers, shrinkage: Shrinkage): Work {
     const { members, data, successors } = brokers
     const { topics, configs } = state.image
-    const inputs = [topics, configs, JSON.stringify([data, successors, ...members.values()])]
+    const facts = JSON.stringify([data, successors, shrinkage, ...members.values()])
+    const inputs = [topics, configs, facts]
     if (this.#last?.inputs.every((each, i) => each === inputs[i])) return this.#last.work
-    const work = workOf(state, brokers)
+    const work = workOf(state, brokers, shrinkage)
     this.#last = { inputs, work }
     return work
   }
 }
 
-function workOf(state: ControllerState, brokers: Brokers): Work {
+function workOf(state: ControllerState, brokers: Brokers, shrinkage: Shrinkage): Work {
   const layout = new Layout(state, brokers)
   const repaired = repair(layout)
-  const defaults = followDefaults(state, Math.max(1, brokers.data.length))
+  const defaults = followDefaults(state, Math.max(1, brokers.data.length), shrinkage)
   // Both may change the same partition. The defaults go first, so min ISR falls before replicas do.
   if (defaults.records.length > 0) return { ...repaired, ...defaults, moves: [] }
   if (!repaired.isBusy && layout.data.every(each => each.isSettled && stays(each))) {
@@ -239,6 +247,11 @@ function voterDecision({ wanted }: Round, { kind, voter }: ConfigChange): Decisi
   return { action, reason }
 }
 
+/** Whether the broker has announced a stop or a departure, also to an earlier controller. */
+function isStopping(before: Roles | undefined, { id, isActive, intent }: Member): boolean {
+  return intent !== 'stay' || (!isActive && before?.stopping?.includes(id) === true)
+}
+
 function rolesOf(round: Round, forgotten: readonly Member[]): Required<Roles> {
   const { state, config, members, data, wanted, voterIds, arrivals, work, wallMs } = round
   const before = storedAutopilot(state.image).roles
@@ -260,9 +273,7 @@ function rolesOf(round: Round, forgotten: readonly Member[]): Required<Roles> {
       return before?.away.find(each => each.brokerId === brokerId) ?? { brokerId, sinceMs: wallMs }
     }),
     awaited: isNew && serving < expected ? expected : 0,
-    stopping: idsOf(({ id, isActive, intent }) => {
-      return intent !== 'stay' || (!isActive && before?.stopping?.includes(id) === true)
-    }),
+    stopping: idsOf(each => isStopping(before, each)),
     expected: expectedSize(before, data.ids, members, config),
     arrivals,
     copying: idsOf(({ id }) => work.copying.has(id)),

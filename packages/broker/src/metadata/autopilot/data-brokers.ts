@@ -22,6 +22,8 @@ export interface DataBrokerInput {
   readonly holders: ReadonlySet<number>
   /** The value of klamm.autopilot.data.brokers. */
   readonly most: number
+  /** The brokers that are waited for without end if only one copy would remain (PILOT-8). */
+  readonly awaited: readonly number[]
 }
 
 export interface DataBrokers {
@@ -33,7 +35,7 @@ export interface DataBrokers {
 }
 
 export function chooseDataBrokers(input: DataBrokerInput): DataBrokers {
-  const { members, current, holders, most } = input
+  const { members, current, holders, most, awaited } = input
   let data = members.filter(({ id }) => current.includes(id))
   const decisions: Decision[] = []
   const change = (out: Member | undefined, taken: Member | undefined, reason: string): void => {
@@ -66,7 +68,9 @@ export function chooseDataBrokers(input: DataBrokerInput): DataBrokers {
     change(undefined, taken, `fewer than ${most} brokers store data`)
   }
   // The cluster shrinks only while a data broker remains to take the replicas.
-  if (data.some(stays)) for (const out of data.filter(isGone)) change(out, undefined, whyGoing(out))
+  for (const out of data.some(stays) ? data.filter(isGone) : []) {
+    if (data.length > 2 || !awaited.includes(out.id)) change(out, undefined, whyGoing(out))
+  }
   // A stopping broker has seconds to hand over, so no optional move competes with it.
   const isCalm = data.every(stays) && members.every(each => !each.isActive || stays(each))
   const better = isCalm ? improvement(data, standbys(), holders) : undefined

@@ -22,16 +22,28 @@ const internalMinIsrConfigs: ReadonlyMap<string, string> = new Map([
   [shareStateTopic, 'share.coordinator.state.topic.min.isr'],
 ])
 
+/** Why fewer than three brokers store data, if they do. */
+export interface Shrinkage {
+  /** The cluster has had three data brokers, and still expects them. */
+  readonly isShort: boolean
+  /** A data broker has announced that it goes, or an operator has removed it. */
+  readonly isAnnounced: boolean
+}
+
 export function followDefaults(
   state: ControllerState,
   dataCount: number,
+  { isShort, isAnnounced }: Shrinkage,
 ): { readonly records: readonly MetadataRecord[]; readonly decisions: readonly Decision[] } {
   const { image } = state
   const layers = layersOf(state)
   const before = storedAutopilot(image).defaults ?? {}
   // A min ISR of 2 waits for the copies, and then stays while replicas lag: that is its purpose.
   const wasTwo = (before[level] ?? brokerValue(minIsr, layers)) === '2'
-  const isTwo = dataCount >= fullReplication && (wasTwo || isFullyReplicated(state))
+  // A loss never lowers it (PILOT-8). Two brokers that are meant to be two must be able to restart.
+  const wantsTwo = dataCount >= fullReplication || (dataCount === 2 && isShort)
+  const keepsTwo = wasTwo && (wantsTwo || (dataCount === 2 && !isAnnounced && level in before))
+  const isTwo = keepsTwo || (wantsTwo && isFullyReplicated(state, dataCount))
   const values = {
     [factor]: `${Math.min(dataCount, fullReplication)}`,
     [minIsr]: isTwo ? '2' : '1',
@@ -83,9 +95,9 @@ export function disownRecords(state: ControllerState, names: readonly string[]):
 }
 
 /** Whether every partition with a leader would accept writes with a min ISR of 2 (PILOT-3). */
-function isFullyReplicated(state: ControllerState): boolean {
+function isFullyReplicated(state: ControllerState, dataCount: number): boolean {
   for (const { name, partitions } of state.image.topics.values()) {
-    const wanted = Math.min(topicPolicy(state, name).wanted, fullReplication)
+    const wanted = Math.min(topicPolicy(state, name).wanted, fullReplication, dataCount)
     for (const { leader, replicas, addingReplicas, isr } of partitions) {
       if (leader === noLeader) continue
       const count = replicas.length - addingReplicas.length
