@@ -3,24 +3,17 @@
 import { recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import type { CodedNotice } from '@klamm/protocol/health-codes'
 import { keptCopyNotices, type MetadataImage } from '../metadata/index.ts'
-import type { PartitionManager } from '../partition/partition-manager.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { BrokerOptions } from './broker-options.ts'
 
-interface Sources extends Record<'disk' | 'retentionHolds', Pick<DiskMonitor, 'notices'>> {
-  readonly partitions: Pick<PartitionManager, 'get'>
-}
+type Sources = Record<'disk' | 'retentionHolds', Pick<DiskMonitor, 'notices'>>
 
 export function healthNotices(
   { brokerId, notices }: Pick<BrokerOptions, 'brokerId' | 'notices'>,
   image: MetadataImage,
-  { disk, retentionHolds, partitions }: Sources,
+  { disk, retentionHolds }: Sources,
 ): CodedNotice[] {
-  const copies = keptCopyNotices(
-    image,
-    brokerId,
-    (...at) => partitions.get(...at)?.log.sizeBytes ?? 0,
-  )
+  const copies = keptCopyNotices(image, brokerId)
   const own = [...(notices?.() ?? []), ...disk.notices, ...retentionHolds.notices, ...copies].map(
     each => ({
       ...each,

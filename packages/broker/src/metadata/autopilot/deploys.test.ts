@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { PilotedCluster, windowConfig } from '../testing/piloted-cluster.ts'
 import { keptCopyNotices } from './kept-copies.ts'
 import { standbyResource } from './standby-marks.ts'
@@ -123,15 +123,21 @@ test('two hours after its copy, a broker that restarts does not wait for another
 
 test('health names the copies that have stayed for two hours, until its advice is followed', () => {
   const cluster = clusterOf(3, { [windowConfig]: undefined })
-  const told = (id: number) =>
-    keptCopyNotices(cluster.image, id, () => 2 ** 20).map(({ message }) => message)
+  const told = (id: number) => keptCopyNotices(cluster.image, id).map(({ message }) => message)
   cluster.up([4])
   cluster.run(20_000)
   expect(told(4)).toEqual([])
   cluster.nowMs = cluster.plan().wakeMs ?? 0
   cluster.run(1_000)
   expect(told(1)).toEqual([])
-  expect(told(4)).toEqual([expect.stringMatching(/take 4 MiB.*deploy\.window\.ms=MS/)])
+  expect(told(4)).toEqual([expect.stringMatching(/of 4 partitions.*deploy\.window\.ms=MS/)])
+  const { topics, configs } = cluster.image
+  const reads = [
+    vi.spyOn(topics, 'values'),
+    vi.spyOn(configs.of('broker', standbyResource), 'values'),
+  ]
+  told(4)
+  expect(reads.map(({ mock }) => mock.calls.length)).toEqual([0, 0])
   cluster.alter('broker', '', { [windowConfig]: '3600000' })
   cluster.run(20_000)
   expect([told(4), countsOf(cluster)]).toEqual([[], [3, 1, 1]])

@@ -2,27 +2,30 @@
 
 import type { CodedNotice } from '@klamm/protocol/health-codes'
 import type { MetadataImage } from '../image/image.ts'
-import { standbyReplicas } from './standby-marks.ts'
+import { standbyResource } from './standby-marks.ts'
 import { storedAutopilot } from './stored.ts'
 
-/** `bytesOf` is the size of the local replica. Takes time linear in the number of partitions. */
-export function keptCopyNotices(
-  image: MetadataImage,
-  brokerId: number,
-  bytesOf: (topicId: string, partition: number) => number,
-): CodedNotice[] {
+/** The number of marks by broker id. Images share the marks, so each version is counted once. */
+const counted = new WeakMap<object, ReadonlyMap<string, number>>()
+
+export function keptCopyNotices(image: MetadataImage, brokerId: number): CodedNotice[] {
   if (!storedAutopilot(image).roles?.arrivals?.settled?.includes(brokerId)) return []
-  const sizes = [...image.topics.values()].flatMap(topic =>
-    topic.partitions.flatMap((_, index) =>
-      standbyReplicas(image, topic, index).includes(brokerId) ? bytesOf(topic.id, index) : [],
-    ),
-  )
-  if (sizes.length === 0) return []
-  const mebibytes = Math.ceil(sizes.reduce((sum, bytes) => sum + bytes) / 2 ** 20)
+  const count = markCounts(image.configs.of('broker', standbyResource)).get(`${brokerId}`)
+  if (count === undefined) return []
   const message =
-    `standby replicas take ${mebibytes} MiB on this broker, in case a deploy removes the older ` +
+    `this broker keeps standby replicas of ${count} partitions, in case a deploy removes the older ` +
     'instances. Stopping those frees their disks. If they stay, free the space with ' +
     "klamm config set broker '' klamm.autopilot.deploy.window.ms=MS, where MS is longer than any " +
     'deploy: older copies are then deleted'
   return [{ code: 'standby_replicas', message, isDegrading: false }]
+}
+
+function markCounts(marks: ReadonlyMap<string, string>): ReadonlyMap<string, number> {
+  const known = counted.get(marks)
+  if (known !== undefined) return known
+  const counts = new Map<string, number>()
+  for (const ids of marks.values())
+    for (const id of ids.split(',')) counts.set(id, (counts.get(id) ?? 0) + 1)
+  counted.set(marks, counts)
+  return counts
 }
