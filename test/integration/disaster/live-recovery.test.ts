@@ -1,6 +1,7 @@
 // Recovering from the instance that still runs, after two of three have gone with their disks.
 
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { Recovery } from '@klamm/broker'
 import { startBroker } from '@klamm/cluster'
@@ -30,13 +31,14 @@ async function threeVoters(stack: AsyncDisposableStack) {
   return { survivor, addresses, start, loseOthers }
 }
 
-test('empty voters form no cluster beside a broker that `voters` does not list', async () => {
-  await using stack = new AsyncDisposableStack()
+/** Three voters, and broker 3, which `voters` does not list, with a record in `orders`. */
+async function withUnlisted(stack: AsyncDisposableStack) {
   const path = temporaryDirectory()
   const firstPort = await freePorts(4)
   const [own, ...addresses] = [0, 1, 2, 3].map(i => `127.0.0.1:${firstPort + i}`)
   const logged: string[] = []
-  const note = (...args: unknown[]) => void logged.push(args.join())
+  const note = (fields: object, message: string) =>
+    void logged.push(`${message} ${JSON.stringify(fields)}`)
   const start = async (id: number, disk: string) => {
     const broker = await startBroker({
       ...{ mode: 'inline', env: {}, durability: 'os' },
@@ -56,8 +58,43 @@ test('empty voters form no cluster beside a broker that `voters` does not list',
     .client()
     .admin()
     .createTopics({ topics: [topic] })
-  await Promise.all(voters.map(each => each.close({ timeoutMs: 0 })))
+  const producer = survivor.client().producer()
+  await producer.send({ topic: 'orders', messages: [{ value: 'kept' }] })
+  await producer.close()
+  const loseVoters = () => Promise.all(voters.map(each => each.close({ timeoutMs: 0 })))
   const count = (text: string) => logged.filter(line => line.includes(text)).length
+  return { path, survivor, start, startVoters, loseVoters, count }
+}
+
+test('a broker that missed a second founding keeps its records, and says how to recover', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { path, survivor, start, startVoters, loseVoters, count } = await withUnlisted(stack)
+  await loseVoters()
+  await survivor.close({ timeoutMs: 0 })
+  const second = await startVoters('second')
+  await Promise.all(second.map(each => each.ready()))
+  const admin = second[0]?.client().admin()
+  // Its metadata log outgrows the survivor's, which Raft would take for the same log.
+  for (let i = 0; i < 30; i++) await admin?.createTopics({ topics: [{ topic: `new-${i}` }] })
+
+  const back = await start(3, 'old')
+  const outcome = await Promise.race([back.ready().then(() => 'joined'), delay(3_000, 'apart')])
+  expect(outcome).toBe('apart')
+  await eventually(async () => count('founded a second cluster') > 0 || undefined, 'the advice')
+
+  await Promise.all([back, ...second].map(each => each.close({ timeoutMs: 0 })))
+  expect(await klamm('recover', join(path, 'old-3'), '--yes')).toMatchObject({ code: 0 })
+  expect((await klamm('log', 'dump', join(path, 'old-3'), '--records')).out).toContain('kept')
+  const recovered = await start(3, 'old')
+  const next = await startVoters('new')
+  await Promise.all([recovered, ...next].map(each => each.ready()))
+  expect(await next[0]?.client().admin().listTopics()).toEqual(['orders'])
+}, 120_000)
+
+test('empty voters form no cluster beside a broker that `voters` does not list', async () => {
+  await using stack = new AsyncDisposableStack()
+  const { path, survivor, start, startVoters, loseVoters, count } = await withUnlisted(stack)
+  await loseVoters()
   const founding = 'creating a new cluster'
   expect(count(founding)).toBe(3)
 

@@ -116,3 +116,22 @@ test('brokers without a generation, and the clients of an old instance, are reje
   await settle(clients.connect(addressOf(1)))
   expect(recovered.accepted).toHaveBeenCalledOnce()
 })
+
+test('a broker that `voters` does not list, and its clients, reject a second founding', () => {
+  const store = generationInMemory()
+  const voter = (brokerId: number, founder: string | undefined, standing = 'started') => {
+    return { brokerId, standing, founder }
+  }
+  const before = new Fence(store, true, [1, 2, 3, 4])
+  // Voter 2 has replaced its disk, 3 has yet to found, and 4 runs a release without tokens.
+  const met = [voter(1, 'x'), voter(2, ''), voter(3, '', 'waiting'), voter(4, undefined)]
+  const later = [voter(1, ''), voter(3, 'y'), voter(4, 'z')]
+  expect([...met, ...later].flatMap(each => before.check(each) ?? [])).toEqual([])
+  for (const id of [1, 2, 3, 4]) {
+    const fence = new Fence(store, false, [1, 2, 3, 4, 5])
+    for (const { check } of [{ check: fence.check.bind(fence) }, clientGeneration(store)])
+      expect(check(voter(id, 'new'))).toMatch(/second cluster/)
+    expect(fence.check(voter(5, 'never met'))).toMatch(/second cluster/)
+    expect([fence.check(voter(1, 'x')), fence.signal.aborted]).toEqual([undefined, false])
+  }
+})

@@ -1,6 +1,7 @@
 // The generation of a data directory: which recoveries from a lost quorum its data descends from
 // (docs/internals/design/controller.md#loss-of-quorum). A cluster's start with
-// `backup.restoreIfEmpty` on empty disks counts as one. Other clusters have no such file.
+// `backup.restoreIfEmpty` on empty disks counts as one. Until the first recovery, a cluster with
+// configured voters also keeps its founding tokens here. Other clusters have no such file.
 
 import { join } from 'node:path'
 import { type Random, uuidFrom } from '@klamm/base'
@@ -40,6 +41,13 @@ export interface StoredGeneration {
   readonly lineage: Lineage
   /** The later generation that this directory has learned of. It must never serve again. */
   readonly fencedBy?: Lineage | undefined
+  /** The random token of a directory that was among the voters that founded its cluster. */
+  readonly founder?: string | undefined
+  /**
+   * On a broker that `voters` does not list: by id, the token that each voter had when they first
+   * met, or '' if it had none.
+   */
+  readonly founders?: Readonly<Record<number, string>> | undefined
 }
 
 export interface GenerationStore {
@@ -64,8 +72,9 @@ export function generationFile(directory: string): GenerationStore {
       try {
         const text = readWithCopy(path)
         if (text === undefined) return { lineage: '' }
-        const { lineage, fencedBy } = JSON.parse(text)
-        if (isLineage(lineage) && isLineage(fencedBy ?? '')) return { lineage, fencedBy }
+        const { lineage, fencedBy, founder, founders } = JSON.parse(text)
+        if (isLineage(lineage) && isLineage(fencedBy ?? ''))
+          return { lineage, fencedBy, founder, founders }
         throw new Error('its content is invalid')
       } catch (error) {
         throw new ConfigError(`${path} cannot be read: ${Object(error).message}`, { cause: error })

@@ -1,8 +1,9 @@
 // Starts a broker whose id, cluster id and voters are configured. It first determines whether the
 // cluster is new.
 
+import { uuidFrom } from '@klamm/base'
 import { ConfigError, type Listener, type Logger, TaskScope } from '@klamm/base/env'
-import { nodeClock } from '@klamm/base/node'
+import { nodeClock, systemRandom } from '@klamm/base/node'
 import type { Broker } from '@klamm/broker'
 import {
   firstDirectoryId,
@@ -128,6 +129,7 @@ export class FixedMembership implements AsyncDisposable {
       log.warn('the data directory is empty but the cluster exists: rejoining as a new replica')
       return
     }
+    fence.found(uuidFrom(systemRandom()))
     this.#isNewCluster = true
     network.expectOthers()
     log.warn('creating a new cluster, because the data directories of all voters are empty', {

@@ -502,7 +502,8 @@ async function membershipOf(
   const tcp = await peerSockets(settings.peers, options, certificates)
   const sockets = privatePort ? privateListener(tcp, settings.peers.listen, privatePort, log) : tcp
   if (settings.join === undefined) {
-    const fence = new Fence(generations, isUnused(settings.dataDirectory))
+    const watched = settings.voters.has(settings.brokerId) ? [] : [...settings.voters.keys()]
+    const fence = new Fence(generations, isUnused(settings.dataDirectory), watched)
     const peers = await peerNetwork(settings, { ...options, fence, sockets })
     return new FixedMembership({
       settings,

@@ -1,5 +1,9 @@
 // Keeps the generations of a cluster apart (REC-5). Only members of the same generation connect. A
 // broker that learns of a later generation of its own is fenced for good.
+//
+// Configured voters that have all lost their disks found a second cluster with the same ids, whose
+// Raft log looks like the first one's. A voter founds a cluster at most once, so a broker that they
+// do not list knows the second one by a voter's new token (JOIN-8).
 
 import { ConfigError } from '@klamm/base/env'
 import {
@@ -15,12 +19,21 @@ export interface GenerationClaim {
   readonly lineage?: Lineage | undefined
   /** If true, `lineage` is not the sender's own, but the one that has replaced it. */
   readonly isFenced?: boolean | undefined
+  /** See `StoredGeneration.founder`; '' if the sender has none. Absent from a client. */
+  readonly founder?: string | undefined
 }
+
+type Peer = GenerationClaim & { readonly brokerId?: number; readonly standing?: string }
+
+const secondFounding =
+  'has founded a second cluster on an empty disk, which this broker does not join. To go on with ' +
+  'the data of this broker, stop the voters, run "klamm recover" on it, and start them empty. To ' +
+  'keep the second cluster instead, start this broker with an empty data directory'
 
 export interface GenerationCheck {
   readonly claim: GenerationClaim
   /** Returns why the other side must be rejected, as the rest of a sentence about it. */
-  check(theirs: GenerationClaim): string | undefined
+  check(theirs: Peer): string | undefined
   /** Called when data of the cluster may flow. */
   settle?(): void
 }
@@ -30,9 +43,15 @@ export class Fence implements GenerationCheck {
   readonly #fenced = new AbortController()
   #stored: StoredGeneration
   #isBlank: boolean
+  readonly #watched: readonly number[]
+  #hasMetSecond = false
 
-  /** A blank broker has no data, and adopts a later generation until `settle` is called. */
-  constructor(store: GenerationStore, isBlank = false) {
+  /**
+   * A blank broker has no data, and adopts a later generation until `settle` is called. `watched`
+   * are the voters that could found a cluster without asking this broker.
+   */
+  constructor(store: GenerationStore, isBlank = false, watched: readonly number[] = []) {
+    this.#watched = watched
     this.#store = store
     this.#stored = store.read()
     this.#isBlank = isBlank
@@ -49,21 +68,39 @@ export class Fence implements GenerationCheck {
   }
 
   get claim(): GenerationClaim {
-    const { lineage, fencedBy } = this.#stored
-    return fencedBy === undefined ? { lineage } : { lineage: fencedBy, isFenced: true }
+    const { lineage, fencedBy, founder = '' } = this.#stored
+    return fencedBy === undefined ? { lineage, founder } : { lineage: fencedBy, isFenced: true }
   }
 
   settle(): void {
     this.#isBlank = false
   }
 
-  check(theirs: GenerationClaim): string | undefined {
+  /** Call when this broker founds a cluster, before it runs Raft. */
+  found(token: string): void {
+    this.#change({ ...this.#stored, founder: this.#stored.founder ?? token })
+  }
+
+  check(theirs: Peer): string | undefined {
     const { lineage = '' } = theirs
     if (!this.signal.aborted && isLater(lineage, this.lineage)) {
       this.#change(this.#isBlank ? { lineage } : { lineage: this.lineage, fencedBy: lineage })
     }
     if (this.signal.aborted) return 'cannot be a peer of this broker, which is fenced'
-    return mismatch(this.lineage, theirs)
+    return mismatch(this.lineage, theirs) ?? this.#checkFounder(theirs)
+  }
+
+  #checkFounder(theirs: Peer): string | undefined {
+    const { brokerId = -1, standing, founder } = theirs
+    if (!this.#watched.includes(brokerId) || standing !== 'started') return undefined
+    const { founders } = this.#stored
+    // All voters found together, so one of them also gives away those that cannot be compared.
+    if (founder && founder === founders?.[brokerId]) this.#hasMetSecond = false
+    this.#hasMetSecond ||= isSecondFounder(this.#stored, theirs)
+    if (this.#hasMetSecond) return secondFounding
+    if (founder !== undefined && founders?.[brokerId] === undefined)
+      this.#change({ ...this.#stored, founders: { ...founders, [brokerId]: founder } })
+    return undefined
   }
 
   /** For a broker that learns from its backup's lease that the cluster was restored. */
@@ -89,8 +126,19 @@ export function clientGeneration(store: Pick<GenerationStore, 'read'>): Generati
     get claim() {
       return { lineage: store.read().lineage }
     },
-    check: theirs => mismatch(store.read().lineage, theirs),
+    check(theirs) {
+      const stored = store.read()
+      const founding = isSecondFounder(stored, theirs) ? secondFounding : undefined
+      return mismatch(stored.lineage, theirs) ?? founding
+    },
   }
+}
+
+function isSecondFounder(
+  { founders }: StoredGeneration,
+  { brokerId = -1, founder }: Peer,
+): boolean {
+  return Boolean(founder) && founder !== (founders?.[brokerId] ?? founder)
 }
 
 /** Whether `lineage` came from `than` by one or more recoveries. */

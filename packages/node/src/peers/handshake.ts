@@ -80,7 +80,7 @@ export function greetingFrame({ address, isClient, ...who }: Greeting): Uint8Arr
 /** Decodes the JSON of a handshake message. Throws DecodeError if it is invalid. */
 export function readGreeting(value: unknown): Greeting {
   const { klamm, clusterId, brokerId, host, port, standing, lineage, isFenced } = Object(value)
-  const { run, servingAt, isUnlisted, lastRun, refusal, hasRecords } = Object(value)
+  const { run, servingAt, isUnlisted, lastRun, refusal, hasRecords, founder } = Object(value)
   if (klamm === privateFormat) throw new DecodeError(privateReason)
   // No schema library: it would be the only use of one in a broker's thread, and take 2 MB.
   const isValid =
@@ -92,6 +92,7 @@ export function readGreeting(value: unknown): Greeting {
     ['empty', 'waiting', 'started'].includes(standing) &&
     (lineage === undefined || (typeof lineage === 'string' && isLineage(lineage))) &&
     [undefined, true, false].includes(isFenced) &&
+    (founder === undefined || isText(founder, 0, 100)) &&
     (run === undefined || (isText(run?.token, 1, 100) && isInteger(run.ageMs, 0))) &&
     (lastRun === undefined || isInteger(lastRun?.brokerEpoch, 0)) &&
     [undefined, 'unlisted', 'outdated'].includes(refusal) &&
@@ -102,6 +103,7 @@ export function readGreeting(value: unknown): Greeting {
   const claim = {
     ...(lineage !== undefined && { lineage }),
     ...(isFenced !== undefined && { isFenced }),
+    ...(founder !== undefined && { founder }),
     ...(run && { run: { token: run.token, ageMs: run.ageMs, isRefused: run.isRefused === true } }),
     ...(isUnlisted === true && { isUnlisted }),
     ...(lastRun && {
