@@ -1,11 +1,13 @@
 // A restart applies what has changed in `users`, and keeps what was changed at run time.
 
+import { pbkdf2Sync } from 'node:crypto'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { startBroker, startCluster } from '@klamm/cluster'
+import { AlterUserScramCredentials } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { freePorts } from '../free-ports.ts'
 
@@ -38,6 +40,17 @@ async function accepted(port: number, ...logins: string[]): Promise<string[]> {
     else expect(first).toBe('SASL_AUTHENTICATION_FAILED')
   }
   return found
+}
+
+/** Sets one credential, as Kafka's tools do. */
+async function setOverTheWire(kafka: Kafka, name: string, bits: 256 | 512, password: string) {
+  const [salt, iterations] = [Buffer.from('salt'), 4_096]
+  const saltedPassword = pbkdf2Sync(password, salt, iterations, bits / 8, `sha${bits}`)
+  const upsertions = [{ name, mechanism: bits / 256, iterations, salt, saltedPassword }]
+  await using core = kafka.core()
+  const body = { deletions: [], upsertions, klammDeclared: [] }
+  const { results } = await core.brokers.request('any', AlterUserScramCredentials, body)
+  expect(results).toMatchObject([{ errorCode: 0 }])
 }
 
 const common = { config, logLevel: 'silent', durability: 'os' } as const
@@ -101,13 +114,14 @@ test('a change for one mechanism ends the old password of a declared user', asyn
   await using broker = await starts.startBroker(temporaryDirectory(), port, usersOf(logins))
   await using admin = broker.client().admin()
   const mechanism = 'scram-sha-512'
-  await admin.alterScramUsers([
-    { user: 'rotated', mechanism, password: '2' },
-    { user: 'deleted', mechanism, password: null },
-  ])
+  await setOverTheWire(broker.client(), 'rotated', 512, '2')
+  await admin.alterScramUsers([{ user: 'deleted', mechanism, password: null }])
   // Kafka's tools send one request for each mechanism.
-  for (const [user, password] of Object.entries({ stepwise: '2', gone: null, added: '1' }))
-    for (const mechanism of mechanisms) await admin.alterScramUsers([{ user, mechanism, password }])
+  for (const [user, password] of Object.entries({ stepwise: '2', added: '1' }))
+    for (const bits of [256, 512] as const)
+      await setOverTheWire(broker.client(), user, bits, password)
+  for (const mechanism of mechanisms)
+    await admin.alterScramUsers([{ user: 'gone', mechanism, password: null }])
   expect(await accepted(port, ...logins, 'stepwise:2', 'added:1')).toEqual([
     'root:1',
     'stepwise:2',
@@ -140,6 +154,33 @@ test('a change without a mechanism applies to all that a user has', async () => 
   await expect(admin.alterScramUsers([{ user: 'single', password: null }])).rejects.toMatchObject({
     code: 'RESOURCE_NOT_FOUND',
   })
+})
+
+test('a new password for one mechanism ends the old one of a user made at run time', async () => {
+  const port = await freePorts(1)
+  await using broker = await starts.startBroker(temporaryDirectory(), port, usersOf(['root:1']))
+  await using admin = broker.client().admin()
+  const [other, mechanism] = mechanisms
+  await admin.alterScramUsers([
+    { user: 'both', password: '1' },
+    { user: 'other', mechanism: other, password: '1' },
+    { user: 'moved', password: '1' },
+    { user: 'wire', password: '1' },
+  ])
+  await admin.alterScramUsers([
+    ...['both', 'other', 'new', 'moved'].map(user => ({ user, mechanism, password: '2' })),
+    { user: 'moved', mechanism: other, password: null },
+  ])
+  const logins = ['both:1', 'both:2', 'other:1', 'other:2']
+  expect(await accepted(port, ...logins)).toEqual(['both:2', 'other:2'])
+  const single = { credentials: [{ mechanism }] }
+  expect(await admin.describeScramUsers(['new', 'moved'])).toMatchObject([single, single])
+
+  // For other clients, the request changes only the mechanism that it names.
+  await setOverTheWire(broker.client(), 'wire', 512, '2')
+  const sasl = { mechanism: other, username: 'wire', password: '1' }
+  await using wire = new Kafka({ brokers: [`127.0.0.1:${port}`], sasl, logger: 'silent' }).admin()
+  await wire.connect()
 })
 
 test('the first declaration that a cluster with users sees undoes no change', async () => {

@@ -197,6 +197,10 @@ test('sends SCRAM passwords salted, and describes their mechanism and iterations
     const users = new Set([...deletions, ...upsertions].map(({ name }) => name))
     return { throttleTimeMs, results: [...users].map(user => ({ user, ...fine })) }
   })
+  const credentialInfos = [{ mechanism: 1, iterations: 4_096 }]
+  fake.on(DescribeUserScramCredentials, () => {
+    return { throttleTimeMs, ...fine, results: [{ user: 'a', ...fine, credentialInfos }] }
+  })
   const mechanism = 'scram-sha-256'
   const changed = admin.alterScramUsers([
     { user: 'a', mechanism, password: 'pencil' },
@@ -223,10 +227,6 @@ test('sends SCRAM passwords salted, and describes their mechanism and iterations
       message: expect.stringContaining('scram-sha-256 or scram-sha-512, got SCRAM-SHA-1'),
     })
   }
-  const credentialInfos = [{ mechanism: 1, iterations: 4_096 }]
-  fake.on(DescribeUserScramCredentials, () => {
-    return { throttleTimeMs, ...fine, results: [{ user: 'a', ...fine, credentialInfos }] }
-  })
   const credentials = [{ mechanism, iterations: 4_096 }]
   expect(await fake.settle(admin.describeScramUsers())).toEqual([{ user: 'a', credentials }])
   expect(await fake.settle(admin.describeScramUsers(['a']))).toEqual([{ user: 'a', credentials }])

@@ -30,45 +30,57 @@ export interface ScramUser {
   }[]
 }
 
+function describing(user: string): string {
+  return `describing the SCRAM credentials of ${user}`
+}
+
+async function requestUsers(
+  core: ClientCore,
+  users: readonly string[],
+  sent: { readonly signal: AbortSignal | undefined; readonly timeoutMs: number },
+): Promise<Map<string, ScramUser | KafkaError>> {
+  const body = { users: users.length === 0 ? null : users.map(name => ({ name })) }
+  const response = await core.brokers.request('any', DescribeUserScramCredentials, body, sent)
+  const whole = errorOf(response.errorCode, response.errorMessage, 'describing passwords')
+  if (whole !== undefined) throw whole
+  const found = new Map<string, ScramUser | KafkaError>()
+  for (const { user, errorCode, errorMessage, credentialInfos } of response.results) {
+    const credentials = credentialInfos.flatMap(({ mechanism, iterations }) => {
+      const name = names.find(each => mechanisms[each].code === mechanism)
+      return name === undefined ? [] : [{ mechanism: name, iterations }]
+    })
+    found.set(user, errorOf(errorCode, errorMessage, describing(user)) ?? { user, credentials })
+  }
+  return found
+}
+
 /** Describes the given users, or all users if the list is empty. */
 export async function describeScramUsers<O extends ManyOptions>(
   core: ClientCore,
   users: readonly string[] = [],
   options?: O,
 ): Promise<Results<O, string, ScramUser>> {
-  const nameOf = (user: string): string => `describing the SCRAM credentials of ${user}`
-  const found = new Map<string, ScramUser | KafkaError>()
-  const ask = async (wanted: readonly string[], signal?: AbortSignal, timeoutMs?: number) => {
-    const body = { users: wanted.length === 0 ? null : wanted.map(name => ({ name })) }
-    const sent = { signal, timeoutMs }
-    const response = await core.brokers.request('any', DescribeUserScramCredentials, body, sent)
-    const whole = errorOf(response.errorCode, response.errorMessage, 'describing passwords')
-    if (whole !== undefined) throw whole
-    for (const { user, errorCode, errorMessage, credentialInfos } of response.results) {
-      const credentials = credentialInfos.flatMap(({ mechanism, iterations }) => {
-        const name = names.find(each => mechanisms[each].code === mechanism)
-        return name === undefined ? [] : [{ mechanism: name, iterations }]
-      })
-      found.set(user, errorOf(errorCode, errorMessage, nameOf(user)) ?? { user, credentials })
-    }
-  }
-  if (users.length === 0) {
-    const { signal, timeoutMs } = options ?? {}
-    await settleOne(core, 'describing passwords', { signal, timeoutMs }, ({ remainingMs }) =>
-      ask([], signal, remainingMs()),
-    )
-  }
-  const wanted = users.length === 0 ? [...found.keys()].sort() : [...new Set(users)]
-  return settleMany(core, wanted, options, { name: nameOf }, async (pending, deadline) => {
-    if (users.length > 0) await ask(pending, deadline.signal, deadline.remainingMs())
-    return found
+  const { signal, timeoutMs } = options ?? {}
+  const all =
+    users.length > 0
+      ? undefined
+      : await settleOne(core, 'describing passwords', { signal, timeoutMs }, ({ remainingMs }) =>
+          requestUsers(core, [], { signal, timeoutMs: remainingMs() }),
+        )
+  const wanted = all === undefined ? [...new Set(users)] : [...all.keys()].sort()
+  return settleMany(core, wanted, options, { name: describing }, async (pending, deadline) => {
+    const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
+    return all ?? (await requestUsers(core, pending, sent))
   })
 }
 
 /** A password to set or delete. */
 export interface ScramPassword {
   readonly user: string
-  /** Default: every mechanism, so that the old password no longer works with any. */
+  /**
+   * Default: every mechanism. A new password also replaces the old one for any other mechanism that
+   * the user has, unless the call has an entry for that mechanism.
+   */
   readonly mechanism?: ScramMechanism | undefined
   /** Null deletes the user's credential for `mechanism`, or the user if that is omitted. */
   readonly password: string | null
@@ -91,19 +103,37 @@ export async function alterScramUsers<O extends ManyOptions>(
     const message = `the mechanism for the password of ${user} ${rule}, got ${mechanism}`
     throw new KafkaError('ERR_INVALID_ARGUMENT', message)
   }
+  const givenByUser = Map.groupBy(passwords, ({ user }) => user)
   const changes = await Promise.all(
-    passwords.flatMap(given =>
-      (given.mechanism === undefined ? names : [given.mechanism]).map(async mechanism => ({
-        given,
-        mechanism,
-        upsertion: given.password === null ? undefined : await credentialOf(core, given, mechanism),
-      })),
-    ),
+    passwords.flatMap(given => {
+      const own = givenByUser.get(given.user) ?? []
+      const isNamed = (name: ScramMechanism, each: ScramPassword) =>
+        (each.mechanism ?? name) === name
+      const isImplied = (name: ScramMechanism): boolean =>
+        given.password !== null && !own.some(each => isNamed(name, each))
+      return names
+        .filter(mechanism => isNamed(mechanism, given) || isImplied(mechanism))
+        .map(async mechanism => ({
+          given,
+          mechanism,
+          isOnlyIfHeld: isImplied(mechanism),
+          upsertion:
+            given.password === null ? undefined : await credentialOf(core, given, mechanism),
+        }))
+    }),
   )
-  const byUser = Map.groupBy(changes, ({ given }) => given.user)
   const nameOf = (user: string): string => `setting the password of ${user}`
   const settings = { name: nameOf }
-  return settleMany(core, [...byUser.keys()], options, settings, async (pending, deadline) => {
+  return settleMany(core, [...givenByUser.keys()], options, settings, async (pending, deadline) => {
+    const sent = () => ({ signal: deadline.signal, timeoutMs: deadline.remainingMs() })
+    const isUnsure = changes.some(({ isOnlyIfHeld }) => isOnlyIfHeld)
+    const described = isUnsure ? await requestUsers(core, pending, sent()) : undefined
+    const byUser = Map.groupBy(
+      changes.filter(
+        each => !each.isOnlyIfHeld || mayHold(described?.get(each.given.user), each.mechanism),
+      ),
+      ({ given }) => given.user,
+    )
     const send = async (wanted: typeof changes): Promise<Map<string, string | KafkaError>> => {
       const body = {
         deletions: wanted
@@ -112,8 +142,7 @@ export async function alterScramUsers<O extends ManyOptions>(
         upsertions: wanted.flatMap(({ upsertion }) => upsertion ?? []),
         klammDeclared: [],
       }
-      const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-      const response = await core.brokers.request('any', AlterUserScramCredentials, body, sent)
+      const response = await core.brokers.request('any', AlterUserScramCredentials, body, sent())
       return new Map<string, string | KafkaError>(
         response.results.map(({ user, errorCode, errorMessage }) => {
           return [user, errorOf(errorCode, errorMessage, nameOf(user)) ?? user]
@@ -124,7 +153,7 @@ export async function alterScramUsers<O extends ManyOptions>(
     const results = await send(pending.flatMap(user => byUser.get(user) ?? []))
     for (const [user, result] of results) {
       const own = byUser.get(user) ?? []
-      if (!own.every(({ given }) => given === own[0]?.given && !given.mechanism)) continue
+      if (own.length === 1 || own.some(({ given }) => given !== own[0]?.given)) continue
       // Apache Kafka rejects two changes of one user, and a user may lack one of the mechanisms.
       if (!hasCode(result, 'DUPLICATE_RESOURCE') && !hasCode(result, 'RESOURCE_NOT_FOUND')) continue
       const singles: (string | KafkaError)[] = []
@@ -134,6 +163,11 @@ export async function alterScramUsers<O extends ManyOptions>(
     }
     return results
   })
+}
+
+function mayHold(found: ScramUser | KafkaError | undefined, mechanism: ScramMechanism): boolean {
+  if (KafkaError.is(found)) return found.code !== 'RESOURCE_NOT_FOUND'
+  return found?.credentials.some(each => each.mechanism === mechanism) ?? true
 }
 
 function hasCode(result: string | KafkaError, code: KafkaError['code']): boolean {

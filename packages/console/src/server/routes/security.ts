@@ -1,6 +1,6 @@
 // SCRAM users and ACLs.
 
-import { aclOperations, KafkaError, type ScramMechanism, type ScramPassword } from '@klamm/client'
+import { aclOperations, KafkaError } from '@klamm/client'
 import { ApiError } from '@klamm/http/errors'
 import { Hono } from 'hono'
 import { z } from 'zod'
@@ -8,8 +8,6 @@ import type { Acl, AclsPage, SetUserRequest, UsersPage } from '../../api/securit
 import type { ConsoleEnv } from '../context.ts'
 import { bodyOf, queryOf } from '../input.ts'
 import { pageOf } from '../paging.ts'
-
-const mechanisms: readonly ScramMechanism[] = ['scram-sha-256', 'scram-sha-512']
 
 /** The SCRAM iteration count: the maximum that Kafka accepts. */
 const iterations = 16_384
@@ -29,23 +27,6 @@ const acl: z.ZodType<Acl> = z.strictObject({
   host: name,
 })
 
-/**
- * Sends one request if it can: a change of the visitor's own password ends the login, so a second
- * request would fail and leave the old password valid for the other mechanism.
- */
-async function alterUser(
-  { admin, call }: ConsoleEnv['Variables']['context'],
-  passwords: readonly ScramPassword[],
-): Promise<void> {
-  try {
-    await admin.alterScramUsers(passwords, call)
-  } catch (error) {
-    // Apache Kafka rejects a request that changes a user twice.
-    if (!KafkaError.is(error) || error.code !== 'DUPLICATE_RESOURCE') throw error
-    for (const each of passwords) await admin.alterScramUsers([each], call)
-  }
-}
-
 export const securityRoutes = new Hono<ConsoleEnv>()
   .get('/users', async c => {
     const { admin, call } = c.var.context
@@ -56,23 +37,15 @@ export const securityRoutes = new Hono<ConsoleEnv>()
     return c.json(page satisfies UsersPage)
   })
   .put('/users', async c => {
+    const { admin, call } = c.var.context
     const { name: user, password } = await bodyOf(c, setUser)
-    await alterUser(
-      c.var.context,
-      mechanisms.map(mechanism => ({ user, mechanism, password, iterations })),
-    )
+    await admin.alterScramUsers([{ user, password, iterations }], call)
     return c.json({})
   })
   .delete('/users', async c => {
     const { admin, call } = c.var.context
     const { name: user } = queryOf(c, z.object({ name }))
-    const [found] = await admin.describeScramUsers([user], call)
-    const deletions = found?.credentials.map(({ mechanism }) => ({
-      user,
-      mechanism,
-      password: null,
-    }))
-    await alterUser(c.var.context, deletions ?? [])
+    await admin.alterScramUsers([{ user, password: null }], call)
     return c.json({})
   })
   .get('/acls', async c => {
