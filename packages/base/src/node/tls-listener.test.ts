@@ -72,6 +72,21 @@ async function silent(port: number, localAddress: string): Promise<Socket> {
   return socket
 }
 
+test('a handshake that began before a renewal does not finish with the old trust store', async () => {
+  let renew: ((options: TlsListenOptions) => void) | undefined
+  const watch: TlsSource['watch'] = onChange => {
+    renew = onChange
+    return () => {}
+  }
+  const { port, close } = await listening({ options: own, watch })
+  const socket = await silent(port, '127.0.0.1')
+  // The server has accepted the first connection once it has greeted a later one.
+  await greeted(port)
+  renew?.(own)
+  await expect.poll(() => socket.closed, { timeout: 5_000 }).toBe(true)
+  await close()
+})
+
 // Other systems have no second loopback address.
 const onLinux = test.runIf(process.platform === 'linux')
 

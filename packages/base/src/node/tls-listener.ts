@@ -20,6 +20,8 @@ export interface TlsSource {
    * watching.
    */
   watch(onChange: (options: TlsOptions) => void): () => void
+  /** Gets each socket after its handshake, and destroys it when its certificate is not valid. */
+  readonly admit?: ((socket: TLSSocket) => void) | undefined
 }
 
 /** The TLS handshake timeout, in ms. */
@@ -30,8 +32,7 @@ export const maxHandshakes = 200
 
 /**
  * The rotation interval of the session ticket keys, in ms. The interval bounds the traffic exposed
- * by a stolen key, and how long a client whose certificate is no longer trusted can resume its
- * session.
+ * by a stolen key, and how long a client whose intermediate CA has expired can resume its session.
  */
 const ticketKeysMs = 3_600_000
 
@@ -41,13 +42,14 @@ export function createTlsListener(
   onSocket: (socket: TLSSocket) => void,
   rotationMs = ticketKeysMs,
 ): Server {
-  const source = 'watch' in tls ? tls : { options: tls, watch: () => () => {} }
+  const source: TlsSource = 'watch' in tls ? tls : { options: tls, watch: () => () => {} }
   const server = nodeModule('tls').createServer({
     handshakeTimeout: handshakeTimeoutMs,
     ...socketOptions,
     ...withDefaults(source.options),
   })
   applyPartialTrust(server, source.options)
+  const handshakes = new Map<string, Socket>()
   // Wait until the server is listening before we watch for new TLS options. Otherwise the watcher
   // would leak if `listen` failed.
   server.once('listening', () => {
@@ -56,6 +58,8 @@ export function createTlsListener(
       // resume.
       server.setSecureContext(withDefaults(options))
       applyPartialTrust(server, options)
+      // These would still be verified by the old trust store.
+      for (const socket of handshakes.values()) socket.destroy()
     })
     const renewal = setTimeout(() => {
       server.setTicketKeys(randomBytes(48))
@@ -66,7 +70,6 @@ export function createTlsListener(
       stop()
     })
   })
-  const handshakes = new Map<string, Socket>()
   server.prependListener('connection', (socket: Socket) => {
     const peer = peerOf(socket)
     handshakes.set(peer, socket)
@@ -86,7 +89,8 @@ export function createTlsListener(
     // With optional client authentication, accept a missing certificate but reject an invalid one.
     const isWrong = !socket.authorized && socket.getPeerX509Certificate() !== undefined
     if (isWrong) socket.destroy()
-    else onSocket(socket)
+    else source.admit?.(socket)
+    if (!socket.destroyed) onSocket(socket)
   })
   return server
 }

@@ -4,6 +4,8 @@
 // A broker states its id in the handshake. If `peers.tls.name` is set, the broker's certificate
 // must have that name, with `{id}` replaced by the stated id.
 
+import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import type { Logger } from '@klamm/base/env'
 import {
   SocketNetwork,
@@ -36,7 +38,7 @@ export function peerTlsNetwork(
   tls: PeerTls,
   log: Logger,
   checkMs?: number,
-  options: SocketNetworkOptions = {},
+  options: Pick<SocketNetworkOptions, 'lookup'> = {},
   loaded?: LoadedCertificates,
 ): SocketNetwork {
   const value = (name: string): string | undefined => {
@@ -54,11 +56,14 @@ export function peerTlsNetwork(
     get options() {
       return source.options
     },
+    admit: source.admit,
     watch: onChange =>
       source.watch(options => {
         renew(options)
         onChange(options)
       }),
   }
-  return new SocketNetwork({ ...options, tlsListen, tlsConnect })
+  // Outgoing connections end with the peer's certificate too.
+  const onSocket = (socket: Socket): void => source.admit?.(socket as TLSSocket)
+  return new SocketNetwork({ ...options, tlsListen, tlsConnect, onSocket })
 }

@@ -1,6 +1,7 @@
 // The TLS options of a listener, from Kafka's ssl configs. Key and trust stores are reloaded when
 // their files change, so that a certificate is renewed without a restart.
 
+import type { X509Certificate } from 'node:crypto'
 import { ConfigError, type Logger, type Timer } from '@klamm/base/env'
 import {
   nodeClock,
@@ -20,6 +21,7 @@ import {
   storeTypeWarnings,
   trustOptions,
 } from './index.ts'
+import { OpenConnections } from './open-connections.ts'
 import { readPem } from './pem.ts'
 
 /**
@@ -52,11 +54,13 @@ export function tlsSourceOf(
   loaded: LoadedCertificates = new Map(),
 ): TlsSource {
   const files = [ssl('ssl.keystore.location'), ssl('ssl.truststore.location')]
+  const open = new OpenConnections(listener, log)
   const load = (): TlsListenOptions => {
     try {
       const options = optionsOf(ssl, message => log.warn(message, { listener }))
       nodeModule('tls').createSecureContext(options)
       loaded.set(listener, certificatesIn(options, listener))
+      open.trust(parsed(options.ca))
       return options
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
@@ -87,11 +91,13 @@ export function tlsSourceOf(
     get options() {
       return options
     },
+    admit: socket => open.add(socket),
     watch(onChange) {
       let timer: Timer
       const wait = (): void => {
         timer = nodeClock.setTimer(checkMs, () => {
           reloadIfChanged(onChange)
+          open.endInvalid()
           warnOfExpiry()
           wait()
         })
@@ -102,12 +108,14 @@ export function tlsSourceOf(
   }
 }
 
+function parsed(pem: TlsListenOptions['ca']): X509Certificate[] {
+  return readPem([pem ?? []].flat().join('\n')).certificates.map(each => each.certificate)
+}
+
 function certificatesIn(
   { cert, ca, requestCert = false }: TlsListenOptions,
   listener: string,
 ): CertificateReport[] {
-  const parsed = (pem: typeof ca) =>
-    readPem([pem ?? []].flat().join('\n')).certificates.map(each => each.certificate)
   const stores = { listener, chain: parsed(cert), trusted: parsed(ca), verifiesPeers: requestCert }
   return watchedCertificates(stores, nodeClock.wallMs())
 }

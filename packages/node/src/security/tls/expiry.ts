@@ -1,5 +1,4 @@
 // Decides which certificates of a listener are watched, and what is reported about their expiry.
-// Open connections outlive a certificate, so nothing else shows it until the next restart.
 
 import type { X509Certificate } from 'node:crypto'
 import type { CertificateReport } from '@klamm/broker'
@@ -108,7 +107,7 @@ export function expiryNotices(
     return notice(
       'expired at',
       validToMs,
-      `new connections that need it fail, so ${advice}`,
+      `connections that need it fail, so ${advice}`,
       role !== 'trusted',
     )
   })
