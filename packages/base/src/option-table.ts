@@ -17,6 +17,16 @@ const clients = {
   'new Kafka': `clientId brokers ssl sasl authenticationRetryMs connectionTimeoutMs requestTimeoutMs
     retry metadataMaxAgeMs logger env signal defaults`,
   'retry of new Kafka': 'initialMs maxMs',
+  // What Node's `tls.connect` takes: its own options, a secure context's, and a socket's.
+  ssl: `ca cert key pfx passphrase rejectUnauthorized servername checkServerIdentity crl ciphers
+    minVersion maxVersion secureContext secureOptions secureProtocol session sessionIdContext
+    sessionTimeout ticketKeys sigalgs ecdhCurve dhparam minDHSize honorCipherOrder pskCallback
+    allowPartialTrustChain certificateCompression clientCertEngine privateKeyEngine enableTrace
+    privateKeyIdentifier ALPNProtocols ALPNCallback SNICallback requestCert requestOCSP
+    host port path socket lookup family hints localAddress localPort autoSelectFamily
+    autoSelectFamilyAttemptTimeout timeout noDelay keepAlive keepAliveInitialDelay blockList signal
+    typeOfService allowHalfOpen onread fd readable writable highWaterMark readableHighWaterMark
+    writableHighWaterMark`,
   'kafka.listQueues': call,
   traceClients: 'tracerProvider',
 

@@ -1,6 +1,7 @@
 // The checks that the options of all clients are made of. Each throws ERR_INVALID_ARGUMENT with the
 // option's name, its rule and the value received, so none of them is for a secret.
 
+import type { TlsConnectOptions } from '@klamm/base/node'
 import { type Call, type Listed, optionNamesOf, unknownOptionOf } from '@klamm/base/options'
 import { invalid, type KafkaError } from './errors.ts'
 
@@ -31,6 +32,17 @@ export function checkOptions<C extends Call, Options extends object>(
   last?: object,
 ): void {
   const problem = unknownOptionOf(call, options, last) ?? nonBooleanOf(call, options)
+  if (problem !== undefined) throw invalid(problem)
+}
+
+/** Node ignores an unknown name. It reads no files, which other clients do for `caFile`. */
+export function checkSsl(ssl: boolean | TlsConnectOptions | undefined): void {
+  if (typeof ssl !== 'object') return
+  for (const [name, value] of Object.entries(ssl ?? {})) {
+    if (value === undefined || !/.(?:file|path|location)$/i.test(name)) continue
+    throw invalid(`${name} is not an option of ssl; pass the file's contents as ca, cert or key`)
+  }
+  const problem = unknownOptionOf('ssl', ssl)
   if (problem !== undefined) throw invalid(problem)
 }
 

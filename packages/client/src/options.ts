@@ -7,7 +7,7 @@ import type { ClientEnv } from './env.ts'
 import { invalid } from './errors.ts'
 import { defaultRetry } from './network/retry.ts'
 import { checkSasl, type SaslOptions } from './network/sasl-options.ts'
-import { checkNumber, positiveMs } from './option-checks.ts'
+import { checkNumber, checkSsl, positiveMs } from './option-checks.ts'
 
 /** Options of the `Kafka` constructor, which all of its clients share. */
 export interface KafkaOptions {
@@ -74,17 +74,6 @@ const defaultPort = 9092
  * overflow and become negative.
  */
 export const maxRequestTimeoutMs = 2 ** 31 - 1
-
-/**
- * Node ignores unknown TLS options and adds new ones in its releases, so no list of them would stay
- * right. It reads no files, however, which other clients do for a name such as `caFile`.
- */
-function checkSsl(ssl: KafkaOptions['ssl']): void {
-  for (const [name, value] of Object.entries(ssl ?? {})) {
-    if (value === undefined || !/.(?:file|path|location)$/i.test(name)) continue
-    throw invalid(`${name} is not an option of ssl; pass the file's contents as ca, cert or key`)
-  }
-}
 
 /**
  * Validates the options and applies the defaults. If an option is invalid, throws

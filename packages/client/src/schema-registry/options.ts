@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer'
 import type { TlsConnectOptions } from '@klamm/base/node'
 import type { ClientEnv } from '../env.ts'
 import { invalid } from '../errors.ts'
-import { checkOptions } from '../option-checks.ts'
+import { checkOptions, checkSsl } from '../option-checks.ts'
 
 /** The credentials for a schema registry: HTTP Basic, or a bearer token. */
 export type SchemaRegistryAuth =
@@ -62,6 +62,7 @@ export function endpointsOf(options: SchemaRegistryOptions): Endpoint[] {
     throw invalid("a SchemaRegistry needs options, such as { url: 'http://localhost:8081' }")
   }
   checkOptions('new SchemaRegistry', options)
+  checkSsl(options.ssl)
   const { url, auth } = options
   const texts: unknown = typeof url === 'string' ? url.split(/,\s*(?=https?:\/\/)/i) : url
   if (!Array.isArray(texts) || texts.length === 0) {
