@@ -112,6 +112,7 @@ export function counted(count: number, what: string): string {
 }
 
 function jsonValue(_key: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return `${value}`
   if (value instanceof Map) return Object.fromEntries(value)
   return value instanceof Set ? [...value] : value
 }

@@ -69,4 +69,6 @@ export {
 } from './queue/setup/subscriptions.ts'
 export type { FailedTry, StepRequest } from './queue/steps/step-host.ts'
 export { runOf } from './queue/working/job-run.ts'
+export { typedJson } from './serde/foreign-json.ts'
+export { stringify as exactJson } from './serde/json.ts'
 export { parseText } from './serde/json-syntax.ts'

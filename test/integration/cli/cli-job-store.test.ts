@@ -94,6 +94,25 @@ test('pauses and limits a queue and its groups, which the metrics show too', asy
   expect((await queue.getSummary()).paused).toBe(false)
 })
 
+test('a signal keeps a long integer, and refuses a decimal that it would round', async () => {
+  await using queue = await open('long-signal')
+  queue.worker(async (_job, { step }) => `${await step.waitForEvent('go')}`)
+  const job = await queue.add('wait', {})
+  await expect
+    .poll(() => json('job', queue.name, job.id), patiently)
+    .toMatchObject({ state: 'suspended' })
+  await run('signal', queue.name, job.id, 'go', '[9007199254740993, 1.5]')
+  expect(await job.waitUntilFinished()).toBe('9007199254740993,1.5')
+  expect(await table('job', queue.name, job.id)).toContain('[9007199254740993,1.5]')
+  expect(await run('job', queue.name, job.id, '--json')).toMatch(/"value":\["9007199254740993"/)
+  expect(
+    await klamm('signal', queue.name, job.id, 'go', '0.12345678901234567890123'),
+  ).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('write it as a string'),
+  })
+})
+
 test('shows a flow, and a job with its steps, stack traces and log as plain text', async () => {
   await using queue = await open('steps')
   queue.worker(async (job, { step }) => {

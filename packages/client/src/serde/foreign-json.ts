@@ -40,6 +40,19 @@ export function parseJson(bytes: Uint8Array): [unknown, string?] {
   return mayBeRounded ? [value, text] : [value]
 }
 
+/**
+ * Reads what an operator has typed, with a long integer as a bigint. If that fails, returns what
+ * the text must be.
+ */
+export function typedJson(text: string): { value: unknown } | string {
+  try {
+    return { value: withExactNumbers(parseText(text), text) }
+  } catch (error) {
+    if (!(error instanceof RangeError)) return 'must be valid JSON; a string needs double quotes'
+    return 'must not have a decimal that a number would change; write it as a string'
+  }
+}
+
 /** Throws if the bytes are not UTF-8. */
 export function strictText(bytes: Uint8Array): string {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8')

@@ -169,7 +169,7 @@ function strictly(value: unknown, context: SerdeContext): string {
 }
 
 /** In a queue, undefined has no bytes, as with the default format. */
-function stringify(value: unknown, context: SerdeContext): string {
+export function stringify(value: unknown, context?: SerdeContext): string {
   if (value === undefined && isOfQueue(context)) return ''
   let text: string | undefined
   try {

@@ -82,8 +82,16 @@ test('a job shows its worker, attempts, log, progress, steps and result', async 
   const detail = () => browser.get('/queues/-/job', query)
   await expect.poll(detail, patiently).toMatchObject({ state: 'suspended' })
   const path = `/queues/-/job?${new URLSearchParams({ queue: queue.name })}`
-  const signal = { id: job.id, action: 'signal', name: 'approved', value: '{"by":"ada"}' }
-  expect(await post(path, { ...signal, value: '{' })).toBe('400 the value must be valid JSON')
+  const signal = {
+    id: job.id,
+    action: 'signal',
+    name: 'approved',
+    value: '{"by":9007199254740993}',
+  }
+  expect(await post(path, { ...signal, value: '1e999' })).toMatch(/^400 .*write it as a string/)
+  expect(await post(path, { ...signal, value: '{' })).toBe(
+    '400 the value must be valid JSON; a string needs double quotes',
+  )
   expect(await post(path, signal)).toBe('200 {}')
   expect(await post(path, signal)).toMatch(/^409 .*each signal once/)
   await expect.poll(detail, patiently).toMatchObject({ progress: { text: '50' } })
@@ -96,7 +104,10 @@ test('a job shows its worker, attempts, log, progress, steps and result', async 
   expect(await post(path, { id: job.id, action: 'remove' })).toMatch(/^400 .*cancel it first/)
   released.resolve()
   await job.waitUntilFinished()
-  expect(await detail()).toMatchObject({ state: 'completed', result: { text: '{"by":"ada"}' } })
+  expect(await detail()).toMatchObject({
+    state: 'completed',
+    result: { text: '{"by":9007199254740993}' },
+  })
   expect((await browser.get('/queues', { search: 'odd' })).items).toMatchObject([
     { name: queue.name, workers: 1, error: null },
   ])

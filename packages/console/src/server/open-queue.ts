@@ -2,7 +2,7 @@
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import type { Queue, Serde } from '@klamm/client'
-import { QueueInspector } from '@klamm/client/internal'
+import { exactJson, QueueInspector } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
 import { jobLimits } from '@klamm/protocol/jobs'
 import type { Context, MiddlewareHandler } from 'hono'
@@ -147,5 +147,5 @@ export function dataOfText(text: string): JobData {
 
 /** For progress and the values of steps, which are JSON. */
 export function dataOfValue(value: unknown): JobData | null {
-  return value === undefined ? null : dataOf(Buffer.from(JSON.stringify(value)))
+  return value === undefined ? null : dataOf(Buffer.from(exactJson(value)))
 }

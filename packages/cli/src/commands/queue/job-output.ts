@@ -3,6 +3,7 @@
 
 import type { Buffer } from 'node:buffer'
 import type { GroupInfo, JobDetails, JobInfo, JobPage, StepInfo } from '@klamm/client'
+import { exactJson } from '@klamm/client/internal'
 import { type FlowJob, timeOfState } from '@klamm/inspect'
 import { holdText } from '@klamm/protocol/job-holds'
 import { encoded } from '../../consume/record-format.ts'
@@ -132,7 +133,7 @@ export function printJob(globals: GlobalOptions, job: JobDetails<Buffer, Buffer>
     options: job.bullmqOptions,
     headers: JSON.stringify(job.headers),
     data: payloadText(job.data),
-    progress: JSON.stringify(job.progress),
+    progress: valueText(job.progress),
     result: payloadText(job.result) ?? job.resultError,
     error: currentError(job),
   }
@@ -163,6 +164,11 @@ export function printJob(globals: GlobalOptions, job: JobDetails<Buffer, Buffer>
   }
 }
 
+/** A long integer is a bigint, which `JSON.stringify` refuses. */
+function valueText(value: unknown): string | undefined {
+  return value === undefined ? undefined : exactJson(value)
+}
+
 const stepColumns: readonly Column<StepInfo>[] = [
   { title: 'STEP', cell: step => shortened(step.name) },
   { title: 'KIND', cell: step => step.kind },
@@ -175,7 +181,7 @@ const stepColumns: readonly Column<StepInfo>[] = [
     },
   },
   { title: 'CHILD', cell: ({ child }) => child && `${child.id} in ${child.queue}` },
-  { title: 'OUTCOME', cell: step => firstLine(step.error ?? JSON.stringify(step.value) ?? '') },
+  { title: 'OUTCOME', cell: step => firstLine(step.error ?? valueText(step.value) ?? '') },
 ]
 
 export function printFlow(globals: GlobalOptions, jobs: readonly FlowJob[]): void {

@@ -2,6 +2,7 @@
 
 import { Buffer } from 'node:buffer'
 import type { JobChanges, JobFilter, JobRetryOptions } from '@klamm/client'
+import { typedJson } from '@klamm/client/internal'
 import { readFlow, refusalText, searchJobs } from '@klamm/inspect'
 import { jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { Command, InvalidArgumentError, Option } from 'commander'
@@ -225,25 +226,23 @@ function signal(): Command {
         _queue: string,
         id: string,
         name: string,
-        given: [unknown] | undefined,
+        given: { value: unknown } | undefined,
         { repeat },
         command,
       ) =>
         withQueue(command, async queue => {
-          const isSent = await queue.signal(id, name, given?.[0], { repeat })
+          const isSent = await queue.signal(id, name, given?.value, { repeat })
           if (!isSent) throw await refused(queue, id, 'signal')
           printStatus(`sent ${name} to job ${id}`)
         }),
     )
 }
 
-/** The array keeps commander from taking null for a missing value. */
-function json(text: string): [unknown] {
-  try {
-    return [JSON.parse(text)]
-  } catch {
-    throw new InvalidArgumentError('must be JSON; a string needs double quotes')
-  }
+/** The object keeps commander from taking null for a missing value. */
+function json(text: string): { value: unknown } {
+  const parsed = typedJson(text)
+  if (typeof parsed === 'string') throw new InvalidArgumentError(parsed)
+  return parsed
 }
 
 function drain(): Command {

@@ -1,7 +1,7 @@
 // The HTTP routes that find and change the jobs and groups of a job store.
 
 import type { JobDetails, JobInfo, Queue } from '@klamm/client'
-import { parseJson } from '@klamm/http/body'
+import { typedJson } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
 import { readFlow } from '@klamm/inspect/state/flow'
 import { refusalText, searchJobs, timeOfState } from '@klamm/inspect/state/job-search'
@@ -182,8 +182,9 @@ export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
 
 function changeJob(queue: Queue<JobData, JobData>, body: z.output<typeof jobBody>) {
   if (body.action === 'signal') {
-    const value = body.value === undefined ? undefined : parseJson(body.value, 'the value')
-    return queue.signal(body.id, body.name, value)
+    const parsed = body.value === undefined ? undefined : typedJson(body.value)
+    if (typeof parsed === 'string') throw new ApiError('INVALID_REQUEST', `the value ${parsed}`)
+    return queue.signal(body.id, body.name, parsed?.value)
   }
   if (body.action === 'retry') return queue.retry(body.id, { from: body.from, force: body.force })
   if (body.action !== 'update') return queue[body.action](body.id)
