@@ -346,3 +346,29 @@ for (const [missed, runs] of [
     },
   )
 }
+
+for (const missed of ['once', 'skip'] as const) {
+  scene(
+    `a scheduler with missed: ${missed} keeps one run of a slow handler that asks to run later`,
+    async (kafka, site) => {
+      const queue = await kafka.queue('reports', { partitions: 1 })
+      let isDown = true
+      const sent: string[] = []
+      queue.worker(
+        async job => {
+          await site.sleep(isDown ? 150_000 : 0)
+          if (isDown) throw new DelayedError(20_000)
+          sent.push(job.id)
+        },
+        { concurrency: 20 },
+      )
+      await queue.upsertJobScheduler('report', { every: 60_000, missed }, { name: 'report' })
+      await site.sleep(12 * 60_000)
+      const { waiting, delayed, active } = await queue.getJobCounts()
+      expect(waiting + delayed + active).toBe(1)
+      isDown = false
+      await site.sleep(6 * 60_000)
+      expect(sent.length).toBeGreaterThan(3)
+    },
+  )
+}

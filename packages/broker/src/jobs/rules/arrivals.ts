@@ -3,13 +3,12 @@
 import type { ProducedJob } from '../state/adapters.ts'
 import type { Arrival } from '../state/arrival.ts'
 import { readFact, writeFact } from '../state/id-facts.ts'
-import { readJob } from '../state/job.ts'
 import { post } from '../state/outbox.ts'
 import { otherPartitionOf } from '../state/placement.ts'
 import type { Store } from '../state/store.ts'
 import { admit } from './admission.ts'
 import { copyKeptOf } from './kept-copies.ts'
-import { lastTickMs, makesRoomForRun, watchRun } from './missed-runs.ts'
+import { currentRun, lastTickMs, makesRoomForRun, watchRun } from './missed-runs.ts'
 
 /** The source of the records in the store's own log. */
 export const ownLog = ''
@@ -28,11 +27,11 @@ function admitRun(
   { schedule, missed }: NonNullable<ProducedJob['run']>,
   arrival: Arrival,
 ): void {
-  const last = readJob(store, readFact(store, 'tick', schedule) ?? 0)
+  const last = currentRun(store, schedule, readFact(store, 'tick', schedule) ?? 0)
   const job = makesRoomForRun(store, schedule, missed, last) ? admit(store, arrival) : undefined
   if (job === undefined) return
   writeFact(store, 'tick', schedule, job.number, store.nowMs + lastTickMs)
-  watchRun(store, missed, job.number)
+  watchRun(store, schedule, missed, job.number)
 }
 
 /** `admit` moves no job while a queue is migrated. */

@@ -9,7 +9,7 @@ import { extrasOf, isFinal, type Job, jobKey, readJob, saveJob } from '../state/
 import { isHeld } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { setTimer } from '../state/timers.ts'
-import { deleteJob } from './endings.ts'
+import { deleteJob, endAsCancelled } from './endings.ts'
 import { connectedWorkers } from './subscribers.ts'
 
 type Policy = SchedulerDefinition['missed']
@@ -32,7 +32,33 @@ function isOutstanding(job: Job | undefined): job is Job {
   return job?.extras?.isPutOff ? !isFinal(job.state) : isUnstarted(job)
 }
 
-/** Whether a tick of the scheduler `id` adds a job. `last` is the one that it added before. */
+/** The job of the scheduler `id` that a tick must consider. `last` is the one that it added last. */
+export function currentRun(store: Store, id: string, last: number): Job | undefined {
+  const job = readJob(store, last)
+  return isOutstanding(job) ? job : (putOffRun(store, id) ?? job)
+}
+
+function putOffRun(store: Store, id: string): Job | undefined {
+  const job = readJob(store, readFact(store, 'putOff', id) ?? 0)
+  return isOutstanding(job) ? job : undefined
+}
+
+/**
+ * Call when an active job has asked to run later. Ticks may have added others while it ran. The
+ * first that asks stands for the rest, which are cancelled unless they have steps to finish.
+ * Returns true if this one has ended.
+ */
+export function mergeRun(store: Store, job: Job): boolean {
+  const { runOf: [id, policy] = [], steps, undo } = extrasOf(job)
+  if (id === undefined) return false
+  const first = putOffRun(store, id)
+  if (first === undefined) writeFact(store, 'putOff', id, job.number, store.nowMs + lastTickMs)
+  if ((first ?? job).number === job.number || policy === 'all' || steps || undo) return false
+  endAsCancelled(store, job, true)
+  return true
+}
+
+/** Whether a tick of the scheduler `id` adds a job. `last` is from `currentRun`. */
 export function makesRoomForRun(
   store: Store,
   id: string,
@@ -55,12 +81,13 @@ export function makesRoomForRun(
 }
 
 /** Call with the job that a tick has just added. */
-export function watchRun(store: Store, policy: Policy, number: number): void {
-  const job = policy === 'skip' ? readJob(store, number) : undefined
+export function watchRun(store: Store, id: string, policy: Policy, number: number): void {
+  const job = readJob(store, number)
   if (job === undefined) return
-  extrasOf(job).skipsAt = store.nowMs + maxTickDelayMs
+  const skipsAt = policy === 'skip' ? store.nowMs + maxTickDelayMs : undefined
+  Object.assign(extrasOf(job), { runOf: [id, policy], skipsAt })
   saveJob(store, job)
-  setTimer(store, store.nowMs + maxTickDelayMs, jobKey(number))
+  if (skipsAt !== undefined) setTimer(store, skipsAt, jobKey(number))
 }
 
 /**

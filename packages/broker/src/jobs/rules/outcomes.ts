@@ -29,6 +29,7 @@ import { offerToOthers } from './invalid-jobs.ts'
 import { hasTurn, loseRun, passTurn } from './key-runs.ts'
 import { noteFailure } from './last-error.ts'
 import { inheritLease, isOnSilentInstance, renewLease } from './leases.ts'
+import { mergeRun } from './missed-runs.ts'
 import { attemptsOf, backOff, postpone } from './retries.ts'
 import { endIfReplaced } from './reused-ids.ts'
 import { repeatSteps } from './steps.ts'
@@ -131,9 +132,9 @@ function release(
   if (isUnstarted === true) undoStart(store, job)
   else if (held === undefined) endStepHold(store, job)
   const keepsTurn = isUnstarted === true && delayMs === undefined
-  if (delayMs !== undefined && !isUnstarted && held === undefined)
-    endDelayedRun(store, job, outcome)
-  if (!keepsTurn && endIfReplaced(store, job)) return
+  const isPutOff = delayMs !== undefined && !isUnstarted && held === undefined
+  if (isPutOff) endDelayedRun(store, job, outcome)
+  if ((!keepsTurn && endIfReplaced(store, job)) || (isPutOff && mergeRun(store, job))) return
   if (lacks !== undefined) {
     noteUnknownName(worker, job)
     if (declineJob(store, worker, job)) return

@@ -22,7 +22,7 @@ import { quoted } from '../table/core/key-parts.ts'
 import { sizeRefusal } from './adding.ts'
 import { admit } from './admission.ts'
 import { inheritCrash } from './crash-holds.ts'
-import { lastTickMs, makesRoomForRun, watchRun } from './missed-runs.ts'
+import { currentRun, lastTickMs, makesRoomForRun, watchRun } from './missed-runs.ts'
 
 /** Stored as JSON. */
 export interface Scheduler {
@@ -168,6 +168,7 @@ export function removeScheduler(store: Store, id: string): boolean {
   const scheduler = store.rows.read<Scheduler>(key)
   deleteFact(store, 'tick', id)
   deleteFact(store, 'backlog', id)
+  deleteFact(store, 'putOff', id)
   deleteFact(store, 'undeclared', id)
   if (scheduler === undefined) return false
   clearTimer(store, Math.min(scheduler.tick.tickMs, never), key)
@@ -239,14 +240,14 @@ export function tickArrived(store: Store, tick: Message & { kind: 'tick' }): voi
 /** Returns true if it has added the job. `last` is the number of the scheduler's last one. */
 function admitTick(store: Store, tick: Message & { kind: 'tick' }, last: number): boolean {
   const { scheduler: id, job, skipsOverlap, missed } = tick
-  const before = readJob(store, last)
+  const before = currentRun(store, id, last)
   const isStranded = before !== undefined && lacksWorkerBeside(store, before, job)
   // With `skipsOverlap`, only `skip` can make a difference: it may delete the last job.
   const applies = missed !== undefined && !isStranded && (!skipsOverlap || missed === 'skip')
   if (applies && !makesRoomForRun(store, id, missed, before)) return false
   if (skipsOverlap && overlaps(store, last, job)) return false
   if (!admit(store, { job, placedBy: 'sender' })) return false
-  if (missed !== undefined) watchRun(store, missed, store.meta.job)
+  if (missed !== undefined) watchRun(store, id, missed, store.meta.job)
   return true
 }
 

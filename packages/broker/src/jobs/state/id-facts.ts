@@ -43,6 +43,8 @@ interface Facts {
   tick: number
   /** Under a scheduler's id: the first of a run of unstarted jobs, and their count. */
   backlog: readonly [first: number, count: number]
+  /** Under a scheduler's id: the job that has asked to run later, and stands for its other runs. */
+  putOff: number
   /** Under a scheduler's id: an operator has stopped it. Partition 0 and its own have it. */
   override: 'paused' | 'removed'
   /** Under a scheduler's id, in partition 0: it was sent to another partition. */

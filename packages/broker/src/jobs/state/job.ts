@@ -105,6 +105,8 @@ export interface Extras {
   pending?: number | undefined
   /** Set while other rows keep results for it; see `result-readers.ts`. */
   readsResults?: true | undefined
+  /** For the job of a tick: the id of its scheduler, and that one's option `missed`. */
+  runOf?: readonly [scheduler: string, missed: string] | undefined
   /** For the job of a scheduler with `missed: 'skip'`: when it is missed, unless it has started. */
   skipsAt?: number | undefined
   /** Its handler has asked to run later, and it has not failed, suspended or finished since. */

@@ -246,6 +246,7 @@ export const facts = {
   retry: 'r',
   keptSignals: 's',
   tick: 't',
+  putOff: 'u',
   window: 'w',
   removed: 'x',
 } as const
