@@ -35,6 +35,25 @@ const races: Record<string, (tools: Tools) => Promise<string>> = {
     const late = tools.slow(10_000).then(() => packed(tools))
     return Promise.race([late, reminded])
   },
+  'began before the failure, and has a long await': tools => {
+    const late = tools.flaky().then(() => tools.slow(10_000))
+    return Promise.race([late.then(() => packed(tools)), expired(tools)])
+  },
+  'has a loser from before the failure, and follows a long await': async tools => {
+    const deadline = expired(tools)
+    await tools.flaky()
+    await tools.slow(10_000)
+    await tools.step.run('label', () => 1)
+    return Promise.race([packed(tools), deadline])
+  },
+  'has steps in its winning branch that only a success leads to': tools => {
+    const paid = tools.flaky().then(async outcome => {
+      if (outcome instanceof Error) return
+      await tools.step.run('receipt', () => tools.slow(3_000))
+      await tools.step.sleep('pause', 2_000)
+    })
+    return Promise.race([paid.then(() => packed(tools)), expired(tools)])
+  },
   'has the step in its winning branch': withFlaky,
   'is won by the step itself': tools =>
     Promise.race([tools.flaky().then(() => 'ship'), expired(tools)]),
@@ -68,7 +87,7 @@ test.for(Object.entries(races))('a race that %s has one winner', ([, race]) =>
 )
 
 test('the steps of a catch keep no job from completing after its retry', () =>
-  withBuilds({}, async ({ deploy, add, job, act, seen, clock }) => {
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
     let calls = 0
     await deploy(async step => {
       const pay = async (): Promise<void> => {
@@ -86,6 +105,30 @@ test('the steps of a catch keep no job from completing after its retry', () =>
       await act(step, 'ship')
     })
     await add()
+    await rest()
     expect(await job()).toMatchObject({ state: 'completed' })
     expect(seen).toEqual(['report', 'mail', 'release', 'ship'])
+  }))
+
+test('a deadline ends a loop that a retry has reached in place of a catch', () =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, rest }) => {
+    let calls = 0
+    await deploy(async step => {
+      const poll = async (): Promise<void> => {
+        try {
+          await step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
+        } catch (error) {
+          for (const name of ['report', 'mail']) await act(step, name)
+          throw error
+        }
+        for (let i = 0; ; i++) await step.sleep(`poll ${i}`, 700)
+      }
+      await Promise.race([poll(), step.sleep('deadline', 3_000)])
+      await act(step, 'cancel')
+      await step.sleep('replay', 5_000)
+    })
+    await add()
+    for (let i = 0; i < 2; i++) await rest()
+    expect(await job()).toMatchObject({ state: 'completed' })
+    expect(seen).toEqual(['report', 'mail', 'cancel'])
   }))

@@ -23,6 +23,17 @@ const mistakes: Record<string, Mistake> = {
   'with a then, inside another step': (step, work) =>
     step.run('outer', () => void step.run('mail', work).then(() => {})),
   'inside another step': (step, work) => step.run('outer', () => void step.run('mail', work)),
+  'in a forEach': (step, work) => ['mail'].forEach(async name => void (await step.run(name, work))),
+  'that a forEach returns, after a wait': async (step, work) => {
+    await step.sleep('nap', 3_000)
+    ;['mail'].forEach(async name => step.run(name, work))
+  },
+  'as the second of a forEach, beside a slow one': (step, work) =>
+    [0, 1].forEach(async i => {
+      await step.run(`first ${i}`, () => (i === 0 ? step.sleep('slow', 2_000) : undefined))
+      if (i === 1) await step.run('mail', work)
+    }),
+  'in a Promise.all': (step, work) => void Promise.all([step.run('mail', work)]),
 }
 
 test.for(Object.entries(mistakes))('a step without await %s fails its attempt', ([, mistake]) =>
@@ -43,6 +54,38 @@ test.for(Object.entries(mistakes))('a step without await %s fails its attempt', 
     })
   }),
 )
+
+test.for([undefined, 1])(
+  'a forEach before an ordinary await fails its job (attempts: %s)',
+  attempts =>
+    withBuilds({}, async ({ deploy, add, job, clock }) => {
+      const work = () => clock.sleep(500).then(() => Promise.reject(new Error('no mail')))
+      await deploy(async step => {
+        ;['mail'].forEach(async name => void (await step.run(name, work, { attempts })))
+        await clock.sleep(50)
+      })
+      await add()
+      expect(await job()).toMatchObject({
+        state: 'dead',
+        error: expect.stringContaining('no mail'),
+      })
+    }),
+)
+
+test('a job completes without a step that loses against an earlier end, or against a timer', () =>
+  withBuilds({}, async ({ deploy, add, job, clock }) => {
+    const work = () => clock.sleep(500).then(() => Promise.reject(new Error('late')))
+    await deploy(async step => {
+      const deadline = (async () => await step.sleep('deadline', 100))()
+      await step.sleep('longer', 200)
+      await Promise.race([(async () => await step.run('loser', work))(), deadline])
+    })
+    await add('earlier')
+    await deploy(step => Promise.race([step.run('loser', work), clock.sleep(100)]))
+    await add('timer')
+    for (const id of ['earlier', 'timer'])
+      expect(await job(id)).toMatchObject({ state: 'completed' })
+  }))
 
 test('a step without await gets its own attempts, and an invalid wait fails the job', () =>
   withBuilds({}, async ({ deploy, add, job }) => {
@@ -69,9 +112,9 @@ test('a job completes without the loser of a race, a step with a catch and a wai
   }))
 
 const handled: Record<string, Mistake> = {
-  'an async function': (step, work) => {
-    const notify = async () => void (await step.run('mail', work))
-    void notify().catch(() => {})
+  'it, in an async function': (step, work) => {
+    const notify = async () => void (await step.run('mail', work).catch(() => {}))
+    void notify()
   },
   'a then': (step, work) => {
     const mailed = step.run('mail', work).then(() => {})
@@ -92,7 +135,7 @@ test.for(Object.entries(handled))('a step with a catch after %s fails no job', (
 )
 
 test.for([8_000, 3_600_000])('a job completes without a step of %i ms that a timer beats', ms =>
-  withBuilds({}, async ({ deploy, add, job, clock, act, seen }) => {
+  withBuilds({}, async ({ deploy, add, job, clock, act, seen, rest }) => {
     await deploy(async step => {
       const book = async (): Promise<void> => {
         await step.run('reserve', () => clock.sleep(ms))
@@ -101,6 +144,7 @@ test.for([8_000, 3_600_000])('a job completes without a step of %i ms that a tim
       await Promise.race([book(), clock.sleep(5_000)])
     })
     await add()
+    await rest()
     expect([(await job())?.state, seen]).toEqual(['completed', []])
   }),
 )

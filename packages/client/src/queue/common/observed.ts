@@ -2,6 +2,12 @@
 
 interface Listeners {
   readonly onObserved: () => void
+  /** It has got a function for its error, which `await` does not show. `isCatch`: no other. */
+  readonly onHandled?: ((isCatch: boolean) => void) | undefined
+  /**
+   * Gets each promise to which `then` or `finally` passes this one's error on, until code looks at
+   * that too. Its error is no unhandled rejection, so the caller must await what is left.
+   */
   readonly ends: Set<Promise<unknown>> | undefined
 }
 
@@ -21,7 +27,9 @@ const observable: object = Object.create(Promise.prototype, {
     writable: true,
     value(this: Promise<unknown>, onValue?: () => unknown, onError?: () => unknown) {
       const next = Promise.prototype.then.call(this, onValue, onError)
-      return typeof onError === 'function' ? next : passedOn(this, next)
+      if (typeof onError !== 'function') return passedOn(this, next)
+      listeners.get(this)?.onHandled?.(typeof onValue !== 'function')
+      return next
     },
   },
   finally: {
@@ -32,24 +40,16 @@ const observable: object = Object.create(Promise.prototype, {
   },
 })
 
-/**
- * `ends` gets each promise to which `then` or `finally` passes this one's error on, until code
- * looks at that too. Its error is no unhandled rejection, so the caller must await what is left.
- */
-export function onObserved(
-  promise: Promise<unknown>,
-  listener: () => void,
-  ends?: Set<Promise<unknown>>,
-): void {
-  listeners.set(promise, { onObserved: listener, ends })
+export function observe(promise: Promise<unknown>, given: Listeners): void {
+  listeners.set(promise, given)
   Object.setPrototypeOf(promise, observable)
 }
 
 function passedOn(from: Promise<unknown>, next: Promise<unknown>): Promise<unknown> {
-  const ends = listeners.get(from)?.ends
+  const { ends, onHandled } = listeners.get(from) ?? {}
   if (ends === undefined) return next
   next.catch(() => {})
   ends.add(next)
-  onObserved(next, () => ends.delete(next), ends)
+  observe(next, { onObserved: () => ends.delete(next), onHandled, ends })
   return next
 }

@@ -9,7 +9,7 @@ import type { JobStep } from '@klamm/protocol/jobs'
 import { formatValue } from '../../option-checks.ts'
 import { warnOnce } from '../../warn-once.ts'
 import { inMs, msOf } from '../common/durations.ts'
-import { onObserved } from '../common/observed.ts'
+import { observe } from '../common/observed.ts'
 import { errorFields, stackText } from '../errors/thrown.ts'
 import { matcherOf, removedWaits } from '../options/replay-options.ts'
 import type { StepOptions, Steps } from '../types/flow-types.ts'
@@ -172,12 +172,13 @@ export class HandlerSteps implements Run {
     // An undo must not overtake its step, and a cancellation may be on its way.
     const isAwaited = ({ isRunning, request }: StepCall): unknown =>
       isRunning && (machine.aborted ?? (request.kind === 'run' && request.options?.undo))
-    if ([...machine.calls.values()].some(isAwaited)) await turns.drain()
+    const hasDoubtful = this.unawaited.doubtful.length > 0
+    if (hasDoubtful || [...machine.calls.values()].some(isAwaited)) await turns.drain()
     for (const call of machine.complete()) call.start()
     this.close()
     const ignored = [...this.unawaited.unobserved].filter(({ kind }) => kind === 'invoke')
     for (const call of ignored) await call.checked
-    const refusal = this.failures.ignoredRefusal(ignored)
+    const refusal = this.failures.ignoredFailure([...ignored, ...this.unawaited.doubtful])
     if (refusal === undefined) return
     this.host.judge(refusal.verdict)
     throw refusal.thrown
@@ -369,14 +370,15 @@ export class HandlerSteps implements Run {
     if (turn !== undefined) request.turn = turn
     if (call.kind === 'invoke' || !call.isInner) {
       this.unawaited.unobserved.add(call)
-      const observed = (): void => {
+      const onObserved = (): void => {
         this.unawaited.unobserved.delete(call)
         if (call.isInner || call.isSettled || runningStep(this) === undefined) return
         machine.awaitedInside()
         this.turns.next()
       }
-      const chains = call.kind === 'run' ? this.unawaited.chains : undefined
-      onObserved(call.answer.promise, observed, chains)
+      const onHandled = (isCatch: boolean): void => this.unawaited.handled(call, isCatch)
+      const ends = call.kind === 'run' ? this.unawaited.chains : undefined
+      observe(call.answer.promise, { onObserved, onHandled, ends })
     }
     if (!this.onActivity()) return this.refusal()
     if (machine.phase === 'running') this.turns.begun()
@@ -385,6 +387,7 @@ export class HandlerSteps implements Run {
     try {
       this.#check(call)
       this.#begin(call)
+      if (call.kind === 'run' && !call.isInner) this.unawaited.begun(call)
     } catch (thrown) {
       call.refuse(thrown)
     }

@@ -66,14 +66,15 @@ export class RunFailures {
     return this.#causesOf(error).length > 0
   }
 
-  /** For a handler that has returned: the first of these invocations that was refused, if any. */
-  ignoredRefusal(calls: readonly StepCall[]): { thrown: unknown; verdict: Verdict } | undefined {
+  /** For a handler that has returned: the first of these calls that has failed, if any. */
+  ignoredFailure(calls: readonly StepCall[]): { thrown: unknown; verdict: Verdict } | undefined {
     const refused = calls.filter(({ failure, stored }) => failure || stored?.failedAt !== undefined)
     if (refused[0] === undefined) return undefined
-    const { failure, stored } = refused[0]
+    const { kind, failure, stored } = refused[0]
     const thrown = failure ? failure.thrown : this.errorOf(stored)
     const repeats = refused.flatMap(({ stored }) => stored?.order ?? [])
-    return { thrown, verdict: { repeats, isFinal: this.isMisuse(thrown), isFromStep: true } }
+    const isFinal = this.isMisuse(thrown) || (kind === 'run' && stored?.isFinal === true)
+    return { thrown, verdict: { repeats, isFinal, isFromStep: true } }
   }
 
   /** For a handler that has thrown. It has begun a step after the ends up to `passed`. */

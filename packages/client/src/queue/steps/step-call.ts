@@ -102,7 +102,7 @@ export class StepCall implements Call {
    */
   adopt(): Promise<unknown> {
     if (this.#isSettled) return this.answer.promise
-    this.#adopter = Promise.withResolvers()
+    this.#adopter ??= Promise.withResolvers()
     return this.#adopter.promise
   }
 
@@ -183,7 +183,9 @@ export class StepCall implements Call {
 
   #settled(): void {
     this.#isSettled = true
-    if (!this.isInner) this.#run.places.atStep()
+    if (this.isInner) return
+    this.#run.places.atStep()
+    this.#run.unawaited.ended(this, this.#run)
   }
 
   #resolve(value: unknown): void {

@@ -4,7 +4,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Clock } from '@klamm/base/env'
 import { warnOnce } from '../../warn-once.ts'
-import { onObserved } from '../common/observed.ts'
+import { observe } from '../common/observed.ts'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
 
 export interface StepSettings {
@@ -66,7 +66,7 @@ export function isAbandoned(owner: object): boolean {
 /** Unless code awaits this inner step, the outer one ends with it, and fails with it. */
 export function awaitWith(outer: Running, inner: Promise<unknown>): void {
   outer.unobserved = (outer.unobserved ?? new Set()).add(inner)
-  onObserved(inner, () => outer.unobserved?.delete(inner), outer.unobserved)
+  observe(inner, { onObserved: () => outer.unobserved?.delete(inner), ends: outer.unobserved })
 }
 
 export function warnOfInnerWait(method: string, outer: string): void {

@@ -24,6 +24,7 @@ export class RetryOrder {
   readonly #answers = new Map<number | undefined, { readonly hasNew: boolean }>()
   readonly #hasPlaces: boolean
   #hasNewEnd = false
+  #hasWaited = false
 
   constructor(steps: readonly JobStep[], isRemoved: ((name: string) => boolean) | undefined) {
     const kept = steps.filter(({ name }) => !isRemoved?.(name))
@@ -51,6 +52,11 @@ export class RetryOrder {
   /** Whether a retried step has ended in this run. */
   get hasNewEnd(): boolean {
     return this.#hasNewEnd
+  }
+
+  /** Whether the run has waited in vain for a step that may have won a race. */
+  get hasWaited(): boolean {
+    return this.#hasWaited
   }
 
   isRetried(name: string): boolean {
@@ -100,35 +106,66 @@ export class RetryOrder {
     const movable = this.#hasPlaces || end.mayMove ? this.#movable[0] : undefined
     const [placed, begun] = [retried?.firstOrder ?? never, movable?.after ?? never]
     if (Math.min(placed, begun) < place) return placed <= begun ? retried : movable
-    return this.#skipped.find(step => this.hasLostTo(step, end))
+    return this.#skipped.find(step => this.mayHaveLostTo(step, end))
+  }
+
+  /**
+   * The end that passes `first` while that waits for its race's winner, because the retry's path to
+   * the winner may have further steps. The next one of `ready` is last.
+   */
+  passing<T extends readonly [JobStep, unknown]>(
+    first: JobStep,
+    ready: readonly T[],
+  ): T | undefined {
+    const holder = this.#retried.length === 0 ? this.holderOf(first) : undefined
+    if (holder === undefined || !this.mayHaveLostTo(holder, first)) return undefined
+    return ready.findLast(
+      ([end]) => ((this.#rowOf(end) ?? end).after ?? 0) >= (first.order ?? never),
+    )
   }
 
   /** Call when the handler gets the end. */
   delivered({ name, order }: JobStep): void {
     const retried = this.#called.get(name)
-    if (retried !== undefined) this.stopWaiting(retried)
+    if (retried !== undefined) this.#stopWaiting(retried)
     this.#reaction = { hasNew: false }
     this.#answers.set(order, this.#reaction)
   }
 
+  /** Whether both were open at once, and the handler went on from `winner` without the other. */
+  mayHaveLostTo(winner: JobStep, end: JobStep): boolean {
+    return this.#hasWaited ? this.hasLostTo(winner, end) : this.#hasGoneOn(winner, end)
+  }
+
   /**
-   * Whether the uncalled step has won a race that this end has lost. Both followed the failure and
-   * were open at once, and the handler went on from the winner without the other. A new call in the
-   * place of either shows that the handler has only taken another path.
+   * Whether the uncalled step has surely won that race, because both followed the failure. A new
+   * call in the place of either shows that the handler has only taken another path.
    */
   hasLostTo(winner: JobStep, end: JobStep): boolean {
-    const [won, lost] = [winner.order ?? never, end.order ?? 0]
     const followers = followersOfFailures(this.#steps)
-    // An end that has come in this run lacks the fields of its row.
-    const loser = [...followers].findLast(({ name }) => name === end.name)
-    if (loser === undefined || !followers.has(winner) || (loser.after ?? 0) >= won) return false
+    if (!followers.has(this.#rowOf(end) ?? end) || !followers.has(winner)) return false
     const reactions = [this.#reactions.get(end.name), this.#answers.get(winner.after)]
-    if (reactions.some(each => each?.hasNew)) return false
-    return this.#steps.some(({ after = 0 }) => after >= won && after < lost)
+    return !reactions.some(each => each?.hasNew) && this.#hasGoneOn(winner, end)
+  }
+
+  #hasGoneOn({ order: won = never, mayMove }: JobStep, end: JobStep): boolean {
+    if (!mayMove || (this.#rowOf(end)?.after ?? never) >= won) return false
+    return this.#steps.some(({ after = 0 }) => after >= won && after < (end.order ?? 0))
+  }
+
+  /** An end that has come in this run lacks the fields of its row. */
+  #rowOf(end: JobStep): JobStep | undefined {
+    const isOwn = ({ name, order = end.order }: JobStep) => name === end.name && order === end.order
+    return this.#steps.find(isOwn)
+  }
+
+  timedOut(holder: JobStep, end: JobStep): void {
+    this.#hasWaited ||= this.#hasGoneOn(holder, end)
+    this.#stopWaiting(holder)
   }
 
   /** No end waits for this step any more, or for the movable ones that have followed it. */
-  stopWaiting(step: JobStep): void {
+  #stopWaiting(step: JobStep): void {
     if (this.#retried.includes(step)) {
       this.#retried = this.#retried.filter(each => each !== step)
       this.#called.delete(step.name)

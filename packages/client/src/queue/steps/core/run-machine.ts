@@ -431,7 +431,7 @@ export class RunMachine<C extends Call> {
       const { holder, end } = heldBack
       if (retries.hasLostTo(holder, end))
         return this.isBusy ? undefined : { step: holder.name, reason: 'missing' }
-      retries.stopWaiting(holder)
+      retries.timedOut(holder, end)
       this.#isProbe &&= retries.unfinished !== undefined
       return 'skipped'
     }

@@ -132,7 +132,9 @@ export class StepReplay<Call> {
   /** The next end, unless the handler has yet to begin a step that comes before it. */
   take(): readonly [JobStep, Call] | undefined {
     const next = this.#next
-    if (next === undefined || this.#retriesNow?.holderOf(next[0])) return undefined
+    if (next === undefined) return undefined
+    const isPassing = next !== this.#ready.at(-1) && this.retries?.placeOf(next[0]) === undefined
+    if (!isPassing && this.#retriesNow?.holderOf(next[0])) return undefined
     this.#position = Math.max(this.#position, next[0].order ?? 0)
     this.#ready.splice(this.#ready.lastIndexOf(next), 1)
     this.retries?.delivered(next[0])
@@ -144,6 +146,13 @@ export class StepReplay<Call> {
     const end = this.#retriesNow && this.#next?.[0]
     const holder = end && this.retries?.holderOf(end)
     return end && holder && { end, holder }
+  }
+
+  /** Whether the next end may have lost a race, and no later step shows what the handler did then. */
+  get awaitsWinner(): boolean {
+    const held = this.missing === undefined ? this.heldBack : undefined
+    if (held === undefined || !this.retries?.mayHaveLostTo(held.holder, held.end)) return false
+    return !this.retries.hasLostTo(held.holder, held.end)
   }
 
   /** The search for renamed steps comes first, and keeps to the stored order. */
@@ -159,7 +168,10 @@ export class StepReplay<Call> {
       const own = retries?.placeOf(each[0])
       if (own !== undefined && own < place) [next, place] = [each, own]
     }
-    return place > (this.missing?.after ?? place) ? undefined : next
+    const limit = this.missing?.after ?? Number.POSITIVE_INFINITY
+    if (place > limit) return undefined
+    const passing = next && retries?.passing(next[0], this.#ready)
+    return passing !== undefined && (passing[0].order ?? 0) <= limit ? passing : next
   }
 
   /** The first end of an inserted or inner step. It has no place, so the position stays. */
