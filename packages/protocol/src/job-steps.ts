@@ -7,7 +7,7 @@ export interface StepStart {
   readonly name: string
   /** The `order` of the last end that the handler had got, or 0. An inserted step has none. */
   readonly after?: number | undefined
-  /** The time since then, which the handler has spent outside steps. */
+  /** The time since then, which the handler has spent outside steps, or a wait for a winner. */
   readonly gapMs?: number | undefined
   /** A hash of the handler's source, by which a replay sees a deploy. */
   readonly code?: number | undefined
@@ -91,6 +91,8 @@ export interface FollowedFailure extends Pick<StepStart, 'after'>, Pick<StepFail
   readonly lastEnd: number
   /** As the handler has seen it in that attempt. */
   readonly attemptsMade: number
+  /** The refused waits and children that the retry repeats too. Their own rows are deleted. */
+  readonly refused?: readonly JobStep[] | undefined
 }
 
 /** A name occurs once for each failure that the handler has got, and at most once otherwise. */

@@ -159,3 +159,23 @@ test('a job without branches replays its failure only until it has gone on', () 
     await wake()
     expect([(await job())?.state, caught]).toEqual(['completed', 2])
   }))
+
+test('a rename is held if the retry also repeats a refused invoke', () =>
+  withBuilds(retriesLater, async service => {
+    const { deploy, add, wake, job, seen, world } = service
+    const build = builds(service, async ({ step, work, charge }) => {
+      const ends = await Promise.allSettled([work(), step.invoke('mail', 'mails')])
+      const errors = ends.flatMap(end => (end.status === 'rejected' ? end.reason : []))
+      if (errors.length === 0) return
+      await charge()
+      throw new AggregateError(errors)
+    })
+    await deploy(build(() => 'charge'))
+    await add()
+    ;(await world.client().queue('mails')).worker(() => 1)
+    await deploy(build(() => 'pay'))
+    await wake()
+    expect((await job())?.held).toMatchObject({ step: 'charge', newStep: 'pay' })
+    await deploy(build(() => 'charge'))
+    expect([(await job())?.state, seen]).toEqual(['completed', ['charge', 'ship']])
+  }))

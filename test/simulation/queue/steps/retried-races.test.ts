@@ -103,11 +103,34 @@ test('the steps of a catch keep no job from completing after its retry', () =>
       }
       await Promise.all([pay(), step.sleep('other', 500)])
       await act(step, 'ship')
+      // The replay after it does not wait that long again.
+      await step.sleep('replay', 2_000)
     })
     await add()
     await rest()
     expect(await job()).toMatchObject({ state: 'completed' })
     expect(seen).toEqual(['report', 'mail', 'release', 'ship'])
+  }))
+
+test('a replay keeps a late winner although its rival would lead to the same steps', () =>
+  withBuilds({}, async ({ deploy, add, job, clock, rest }) => {
+    let [calls, hasRetried] = [0, false]
+    await deploy(async step => {
+      let failure: unknown
+      const work = () => ++calls > 1 || Promise.reject(new Error('down'))
+      const flaky = step.run('flaky', work).catch(error => (failure = error))
+      const tools = { step } as Tools
+      const late = flaky.then(() => clock.sleep(hasRetried ? 10_000 : 0))
+      const winner = await Promise.race([late.then(() => packed(tools)), expired(tools)])
+      await step.sleep('settle', 5_000)
+      if (failure !== undefined) throw failure
+      await step.run('note', () => (hasRetried = true))
+      await step.sleep('replay', 5_000)
+      return winner
+    })
+    await add()
+    for (let i = 0; i < 3; i++) await rest()
+    expect(await job()).toMatchObject({ state: 'completed', result: 'ship' })
   }))
 
 test('a deadline ends a loop that a retry has reached in place of a catch', () =>

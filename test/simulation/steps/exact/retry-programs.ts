@@ -35,6 +35,7 @@ export function programWithRace(random: Random): Program {
     () => group('sequence', group('keep', flaky()), race('short')),
     () => group('sequence', group('all', contender(), contender()), race(undefined)),
     () => decide(group('race', random.pick([contender(), group('keep', flaky())]), step())),
+    () => decide(group('race', group('sequence', group('keep', flaky()), step('later')), step())),
     () => group('finally', group('rethrow', flaky(), step('short')), race(undefined)),
   ]
   const shape = random.pick(shapes)()

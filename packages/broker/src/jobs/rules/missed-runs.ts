@@ -32,7 +32,7 @@ function isOutstanding(job: Job | undefined): job is Job {
   return job?.extras?.isPutOff ? !isFinal(job.state) : isUnstarted(job)
 }
 
-/** The job of the scheduler `id` that a tick must consider. `last` is the one that it added last. */
+/** The job of the scheduler `id` that a tick must consider. `last` is its newest one. */
 export function currentRun(store: Store, id: string, last: number): Job | undefined {
   const job = readJob(store, last)
   return isOutstanding(job) ? job : (putOffRun(store, id) ?? job)

@@ -150,8 +150,12 @@ export function repeatSteps(
   const first = Math.min(...steps.filter(isRepeated).map(({ order = 0 }) => order))
   const passed = Math.max(0, ...steps.map(({ after = 0 }) => after))
   // A replay of the attempt would take a call whose row is deleted for a new step.
-  const keepsRows = steps.every(step => !isRepeated(step) || step.child || step.kind === 'run')
-  const attempt = keepsRows ? { lastEnd: job.extras?.stepEnds ?? 0, attemptsMade } : undefined
+  const deleted = steps.filter(step => isRepeated(step) && !step.child && step.kind !== 'run')
+  const refused = deleted.map(({ name, kind, startedAt, failedAt, after, order, thrown }) => {
+    return { name, kind, startedAt, failedAt, after, order, thrown, error: '' }
+  })
+  const lastEnd = job.extras?.stepEnds ?? 0
+  const attempt = { lastEnd, attemptsMade, refused: refused.length > 0 ? refused : undefined }
   for (const step of steps) {
     const { name, kind, outer, around, namesakes, startedAt, error, errors, after = 0 } = step
     if (!isRepeated(step)) {
@@ -170,12 +174,12 @@ export function repeatSteps(
 function placeOf(
   step: StepRow,
   passed: number,
-  attempt: Pick<FollowedFailure, 'lastEnd' | 'attemptsMade'> | undefined,
+  attempt: Pick<FollowedFailure, 'lastEnd' | 'attemptsMade' | 'refused'>,
 ): Pick<StepRow, 'firstOrder' | 'followed' | 'gapMs'> | undefined {
   const { after, order = never, firstOrder = order, gapMs, thrown, followed = [] } = step
   if (after === undefined || firstOrder > passed) return undefined
-  if (attempt === undefined || order > passed || followed.length >= maxFollowed)
-    return { firstOrder, gapMs, followed: step.followed }
+  const isFull = followed.length >= maxFollowed || (attempt.refused?.length ?? 0) > maxFollowed
+  if (order > passed || isFull) return { firstOrder, gapMs, followed: step.followed }
   return { firstOrder, gapMs, followed: [...followed, { ...attempt, order, after, thrown }] }
 }
 

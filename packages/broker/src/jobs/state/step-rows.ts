@@ -188,7 +188,8 @@ export function lengthOf({
   isUncounted,
 }: StepRow): number {
   if (isUncounted) return 0
-  const kept = followed.reduce((sum, { thrown = '' }) => sum + thrown.length, 0)
+  const failures = followed.flatMap(each => [each, ...(each.refused ?? [])])
+  const kept = failures.reduce((sum, { thrown = '' }) => sum + thrown.length, 0)
   const length = value.length + thrown.length + kept + lengthOfEvents(events)
   return errors.reduce((sum, { error }) => sum + error.length, length)
 }

@@ -475,8 +475,9 @@ export class HandlerSteps implements Run {
     // A function may go on after its step has failed, and a replay skips that part too.
     const outer = originStep(this.key)
     if (outer === undefined) {
-      const gapMs = Math.floor(this.turns.gapMs) || undefined
-      Object.assign(request, { after: this.machine.replay.position, gapMs })
+      const { position, retries } = this.machine.replay
+      const gapMs = Math.max(Math.floor(this.turns.gapMs), retries?.minGapMs ?? 0) || undefined
+      Object.assign(request, { after: position, gapMs })
       return
     }
     // A replay skips the function of the outer step, so it must not expect the inner one.

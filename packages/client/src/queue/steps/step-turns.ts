@@ -17,8 +17,6 @@ const replayMsPerStep = 0.1
 const drainMs = 30_000
 /** How long a blocked replay keeps its slot, beyond the time that earlier runs have needed. */
 const holdAfterMs = 1_000
-/** How long an end waits in all for a step that may have beaten it, or may belong to a `catch`. */
-const winnerMs = 30_000
 /** Bounds what the first run's `gapMs` adds to that. A slower handler wakes its job. */
 const maxGapMs = 60_000
 
@@ -32,7 +30,7 @@ export class StepTurns {
   /** Whether the handler has begun a step after a pause, which `patienceMs` was for. */
   #hasContinued = false
   #blockedAtMs: number | undefined
-  /** When the wait of `winnerMs` ends. New steps do not renew it, or a loop would never time out. */
+  /** When the wait for a race's winner ends. New steps do not renew it, or a loop would not end. */
   #winnerDueMs: number | undefined
   /** A wait has begun that the host does not watch yet. */
   #isWatchDue = false
@@ -147,9 +145,11 @@ export class StepTurns {
     const { clock, machine, history, undo } = this.#run
     const nowMs = clock.monotonicMs()
     const waitMs = holdAfterMs + Math.min(2 * gapMs, maxGapMs) + history.patienceMs
-    const { awaitsWinner } = machine.replay
-    if (awaitsWinner) this.#winnerDueMs ??= sinceMs + waitMs + winnerMs
-    const leftMs = ((awaitsWinner && this.#winnerDueMs) || sinceMs + waitMs) - nowMs
+    const { waitForWinnerMs, missing } = machine.replay
+    const dueMs = sinceMs + waitMs + (waitForWinnerMs ?? 0)
+    const isFixed = waitForWinnerMs !== undefined && missing === undefined
+    if (isFixed) this.#winnerDueMs ??= dueMs
+    const leftMs = ((isFixed && this.#winnerDueMs) || dueMs) - nowMs
     if (leftMs > 0) {
       this.deadline.stop(nowMs, leftMs)
       this.#pauseFor(Math.ceil(leftMs), () => this.next())
@@ -160,9 +160,6 @@ export class StepTurns {
     if (hold === undefined) return
     if (hold === 'skipped') this.#run.skipped()
     else if (undo?.isHopeless) undo.endReplay()
-    // The loser of a race may have led it astray, while the winner was only late.
-    else if (machine.replay.retries?.hasWaited && history.patienceMs < winnerMs)
-      this.#run.rerun(name, winnerMs)
     else this.#run.hold(hold)
   }
 

@@ -14,7 +14,7 @@ export class UnawaitedSteps {
   readonly #fresh = new Map<StepCall, boolean>()
   /** Those of earlier turns since the last end, which some async function awaits. */
   readonly #older = new Set<StepCall>()
-  /** Set once the handler has returned with fresh ones, whose callers may go on to further steps. */
+  /** Set once the handler has returned with fresh ones, whose callers may go on to more steps. */
   #adopted: Promise<unknown>[] | undefined
   /** Rejects with the first error among those, while the job may be waiting for another step. */
   #failure: PromiseWithResolvers<never> | undefined

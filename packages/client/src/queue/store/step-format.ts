@@ -48,7 +48,8 @@ export class StepFormat {
   /** What a worker waits for before it starts a job. A permanent failure shows at the step. */
   prepareJob({ steps = [], validations = [] }: ClaimedJob): Preparing {
     const followed = steps.flatMap(step => step.followed ?? [])
-    const others = [...validations, ...followed.flatMap(({ thrown }) => thrown ?? [])]
+    const failures = followed.flatMap(each => [each, ...(each.refused ?? [])])
+    const others = [...validations, ...failures.flatMap(({ thrown }) => thrown ?? [])]
     const values = [...steps, ...others.map(value => ({ kind: 'run' as const, value }))]
     const all = [this.serde?.prepareEncoding(), this.prepareDecoding(values)]
     return allPrepared(all.map(each => each?.catch(ifOutage)))

@@ -8,7 +8,7 @@ const never = Number.POSITIVE_INFINITY
 /** Bounds the replays that precede a run. */
 const maxRehearsals = 5
 
-export interface FailedAttempt extends Pick<FollowedFailure, 'lastEnd' | 'attemptsMade'> {
+export interface FailedAttempt extends FollowedFailure {
   /** The finished steps that began after one of its repeated failures. */
   readonly followers: ReadonlySet<JobStep>
 }
@@ -18,15 +18,14 @@ export function failedAttempts(steps: readonly JobStep[]): FailedAttempt[] {
   const failures = steps.flatMap(({ followed }) => followed ?? []).sort((a, b) => b.order - a.order)
   // The first failure of each attempt, the latest attempt first.
   const firsts = new Map(failures.map(failure => [failure.lastEnd, failure]))
-  return [...firsts.values()]
-    .slice(0, maxRehearsals)
-    .flatMap(({ order: place, lastEnd, attemptsMade }) => {
-      const followers = steps.filter(
-        ({ after = 0, order = never, endedAt }) =>
-          after >= place && order <= lastEnd && endedAt !== undefined,
-      )
-      return followers.length > 0 ? { lastEnd, attemptsMade, followers: new Set(followers) } : []
-    })
+  return [...firsts.values()].slice(0, maxRehearsals).flatMap(failure => {
+    const { order: place, lastEnd } = failure
+    const followers = steps.filter(
+      ({ after = 0, order = never, endedAt }) =>
+        after >= place && order <= lastEnd && endedAt !== undefined,
+    )
+    return followers.length > 0 ? { ...failure, followers: new Set(followers) } : []
+  })
 }
 
 /**
@@ -41,7 +40,7 @@ export function hasGonePast(steps: readonly JobStep[], { lastEnd }: FailedAttemp
 
 /** The steps as they were at the end of the attempt. Later ones keep only their names. */
 export function stepsIn(steps: readonly JobStep[], attempt: FailedAttempt): JobStep[] {
-  return steps.map(step => {
+  const then = steps.map((step): JobStep => {
     const { name, kind, startedAt, order = never, firstOrder, followed, gapMs } = step
     if (order <= attempt.lastEnd)
       return attempt.followers.has(step) ? { ...step, mayMove: undefined } : step
@@ -51,4 +50,5 @@ export function stepsIn(steps: readonly JobStep[], attempt: FailedAttempt): JobS
     const failure = { failedAt: startedAt, order: firstOrder, error: '', thrown }
     return { name, kind, startedAt, after, gapMs, ...failure }
   })
+  return [...then, ...(attempt.refused ?? [])]
 }

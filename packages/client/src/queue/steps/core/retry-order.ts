@@ -6,6 +6,8 @@ import type { JobStep } from '@klamm/protocol/jobs'
 import { followersOf, followersOfFailures } from './renamed-steps.ts'
 
 const never = Number.POSITIVE_INFINITY
+/** How long an end waits for a step that may have beaten it, or may belong to a `catch`. */
+const winnerMs = 30_000
 
 export class RetryOrder {
   readonly #steps: readonly JobStep[]
@@ -24,7 +26,9 @@ export class RetryOrder {
   readonly #answers = new Map<number | undefined, { readonly hasNew: boolean }>()
   readonly #hasPlaces: boolean
   #hasNewEnd = false
+  /** The run has waited in vain for a step that may have won a race. */
   #hasWaited = false
+  #minGapMs = 0
 
   constructor(steps: readonly JobStep[], isRemoved: ((name: string) => boolean) | undefined) {
     const kept = steps.filter(({ name }) => !isRemoved?.(name))
@@ -54,9 +58,9 @@ export class RetryOrder {
     return this.#hasNewEnd
   }
 
-  /** Whether the run has waited in vain for a step that may have won a race. */
-  get hasWaited(): boolean {
-    return this.#hasWaited
+  /** The least `gapMs` of a new step. It spares later replays a wait that has been in vain. */
+  get minGapMs(): number {
+    return this.#minGapMs
   }
 
   isRetried(name: string): boolean {
@@ -106,7 +110,7 @@ export class RetryOrder {
     const movable = this.#hasPlaces || end.mayMove ? this.#movable[0] : undefined
     const [placed, begun] = [retried?.firstOrder ?? never, movable?.after ?? never]
     if (Math.min(placed, begun) < place) return placed <= begun ? retried : movable
-    return this.#skipped.find(step => this.mayHaveLostTo(step, end))
+    return this.#skipped.find(step => this.#mayHaveLostTo(step, end))
   }
 
   /**
@@ -118,7 +122,7 @@ export class RetryOrder {
     ready: readonly T[],
   ): T | undefined {
     const holder = this.#retried.length === 0 ? this.holderOf(first) : undefined
-    if (holder === undefined || !this.mayHaveLostTo(holder, first)) return undefined
+    if (holder === undefined || !this.#mayHaveLostTo(holder, first)) return undefined
     return ready.findLast(
       ([end]) => ((this.#rowOf(end) ?? end).after ?? 0) >= (first.order ?? never),
     )
@@ -133,7 +137,7 @@ export class RetryOrder {
   }
 
   /** Whether both were open at once, and the handler went on from `winner` without the other. */
-  mayHaveLostTo(winner: JobStep, end: JobStep): boolean {
+  #mayHaveLostTo(winner: JobStep, end: JobStep): boolean {
     return this.#hasWaited ? this.hasLostTo(winner, end) : this.#hasGoneOn(winner, end)
   }
 
@@ -159,7 +163,16 @@ export class RetryOrder {
     return this.#steps.find(isOwn)
   }
 
+  /** Undefined unless the end may have lost a race, and the job is not held for that. */
+  waitForWinnerMs(winner: JobStep, end: JobStep): number | undefined {
+    if (!this.#mayHaveLostTo(winner, end) || this.hasLostTo(winner, end)) return undefined
+    const hasWaited = ({ after = 0, gapMs = 0 }: JobStep): boolean =>
+      gapMs >= winnerMs && after >= (end.order ?? never)
+    return this.#steps.some(hasWaited) ? 0 : winnerMs
+  }
+
   timedOut(holder: JobStep, end: JobStep): void {
+    this.#minGapMs ||= this.waitForWinnerMs(holder, end) ?? 0
     this.#hasWaited ||= this.#hasGoneOn(holder, end)
     this.#stopWaiting(holder)
   }

@@ -148,11 +148,10 @@ export class StepReplay<Call> {
     return end && holder && { end, holder }
   }
 
-  /** Whether the next end may have lost a race, and no later step shows what the handler did then. */
-  get awaitsWinner(): boolean {
-    const held = this.missing === undefined ? this.heldBack : undefined
-    if (held === undefined || !this.retries?.mayHaveLostTo(held.holder, held.end)) return false
-    return !this.retries.hasLostTo(held.holder, held.end)
+  /** Set if the next end may have lost a race: how much longer it waits for the winner. */
+  get waitForWinnerMs(): number | undefined {
+    const { heldBack } = this
+    return heldBack && this.retries?.waitForWinnerMs(heldBack.holder, heldBack.end)
   }
 
   /** The search for renamed steps comes first, and keeps to the stored order. */
