@@ -162,7 +162,7 @@ export class ShareGroups {
     isDeleted: (topicId: string) => boolean,
     signal: AbortSignal,
   ): Promise<Failure | undefined> {
-    const failure = await this.#whenEmpty({ groupId, action: 'check' }, signal)
+    const failure = await this.#whenEmpty({ groupId, action: 'forget' }, signal)
     if (failure !== undefined) return failure
     return this.#resetOrDeleteState(
       groupId,

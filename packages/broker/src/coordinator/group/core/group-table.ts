@@ -29,6 +29,7 @@ import { consumerProtocolType } from './subscription.ts'
 interface ReplayableGroup<Entry> {
   readonly groupId: string
   readonly bytes: number
+  readonly keptBytes?: number
   readonly isDeleted: boolean
   replay(record: Entry): void
 }
@@ -211,7 +212,7 @@ export class GroupTable {
     assert(this.#bytes === bytes, "the group table's byte count does not match its groups")
     let retainedBytes = 0
     for (const groupId of [...this.#consumer.keys(), ...this.#share.keys()]) {
-      retainedBytes += retainedGroupBytes(groupId)
+      retainedBytes += retainedGroupBytes(groupId) + (this.#share.get(groupId)?.keptBytes ?? 0)
     }
     for (const [groupId, group] of this.#classic) {
       retainedBytes += retainedGroupBytes(groupId, group.protocolType)
@@ -241,8 +242,10 @@ export class GroupTable {
   ): void {
     const countBefore = groups.size
     this.#bytes -= group.bytes
+    this.#retainedBytes -= group.keptBytes ?? 0
     group.replay(record)
     this.#bytes += group.bytes
+    this.#retainedBytes += group.keptBytes ?? 0
     if (group.isDeleted) groups.delete(group.groupId)
     else groups.set(group.groupId, group)
     this.#retainedBytes += (groups.size - countBefore) * retainedGroupBytes(group.groupId)

@@ -11,6 +11,9 @@ import type { ShareGroupEpoch, ShareGroupRecord, ShareMember } from './types.ts'
 /** Approximate memory used by a member, excluding its strings. */
 const overheadBytes = 1_536
 
+/** The same for an entry of `ShareGroupEpoch.topics`. */
+const keptTopicBytes = 160
+
 const noEpoch: ShareGroupEpoch = { epoch: 0, wallMs: 0, topics: new Map() }
 
 /**
@@ -51,6 +54,12 @@ export class ShareGroup {
   /** Approximate memory used by the members. */
   get bytes(): number {
     return this.#membersBytes + memberTimersBytes(this.groupId, this.#members.size)
+  }
+
+  /** Approximate memory used by the topics that a group without members keeps. */
+  get keptBytes(): number {
+    const { topics } = this.#epoch
+    return this.#members.size > 0 ? 0 : namesBytes(topics.keys()) + topics.size * keptTopicBytes
   }
 
   replay(record: ShareGroupRecord): void {
@@ -106,7 +115,8 @@ export class ShareGroup {
     const { topics } = this.#epoch
     const names = [...this.subscribers().keys()]
     const isComplete = names.length === topics.size && names.every(name => topics.has(name))
-    assert(isComplete, 'the stored topic list of the share group differs from its subscriptions')
+    const isRight = isComplete || this.#members.size === 0
+    assert(isRight, 'the stored topic list of the share group differs from its subscriptions')
   }
 }
 

@@ -106,10 +106,14 @@ export function removeShareMember(group: ShareGroup, memberId: string, effects: 
   effects.endSession(groupId, memberId)
 }
 
-/** Returns the record that starts a new group epoch with the current subscriptions and metadata. */
+/**
+ * Returns the record that starts a new group epoch with the current subscriptions and metadata. A
+ * group without members keeps its topics while there is memory, to notice those that are created.
+ */
 export function nextEpoch(group: ShareGroup, { at, context }: Effects): ShareGroupRecord {
   const topics = new Map<string, SubscribedTopic>()
-  for (const name of group.subscribers().keys()) {
+  const isKept = group.members.size === 0 && context.memoryFraction() < 1
+  for (const name of (isKept ? group.epoch.topics : group.subscribers()).keys()) {
     const before = group.epoch.topics.get(name)
     const { id: topicId, partitionCount = 0 } = context.topicByName(name) ?? {}
     const isCreatedLater =

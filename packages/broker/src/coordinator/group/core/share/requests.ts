@@ -98,6 +98,9 @@ function whenEmpty(
     return { error: 'NON_EMPTY_GROUP', message }
   }
   if (action === 'delete') new ShareGroupHandle(found).delete(effects)
+  else if (action === 'forget' && found.epoch.topics.size > 0) {
+    effects.append({ kind: 'shareEpoch', groupId, value: { ...found.epoch, topics: new Map() } })
+  }
   return undefined
 }
 

@@ -93,6 +93,19 @@ test('a missing topic shortens the heartbeat interval, and is flagged if created
   ])
 })
 
+test.each([
+  ['check', true],
+  ['forget', false],
+] as const)('after %s, an empty group flags a topic that is created: %s', (action, isFlagged) => {
+  const first = shardWithTopic()
+  join(first, 'a', ['t', 'u'])
+  heartbeat(first, { memberEpoch: -1 })
+  const shard = first.failOver({ compacts: true })
+  whenEmpty(shard, action)
+  shard.context.setTopic('u', 1)
+  expect(join(shard, 'b', ['u']).assignedTopics).toMatchObject([{ isCreatedLater: isFlagged }])
+})
+
 test('a member is removed when it leaves or its session expires, even after a failover', () => {
   const first = shardWithTopic()
   for (const memberId of ['a', 'b']) join(first, memberId)
@@ -148,7 +161,9 @@ test('empty groups count toward the group limit, but not toward the members’ m
   expect(whenEmpty(shard, 'create', true)).toBe('GROUP_MAX_SIZE_REACHED')
   join(shard)
   heartbeat(shard, { memberEpoch: -1 })
-  expect(shard.groups).toMatchObject({ heldBytes: 0, retainedBytes: retainedGroupBytes('g') })
+  const keptTopicBytes = 193
+  const { heldBytes, retainedBytes } = shard.groups
+  expect([heldBytes, retainedBytes]).toEqual([0, retainedGroupBytes('g') + keptTopicBytes])
   const joinFull = (groupId: string) =>
     heartbeat(shard, { groupId, topics: ['t'] }, { isFull: true }).reply
   expect(joinFull('new')).toMatchObject({

@@ -83,9 +83,10 @@ export interface EmptyShareGroupRequest {
    * What to do after checking that the group has no members:
    * - 'check': nothing more.
    * - 'create': create the group if it does not exist.
+   * - 'forget': drop the topics that it keeps, so that its next subscription is a first one.
    * - 'delete': delete the group.
    */
-  readonly action: 'check' | 'create' | 'delete'
+  readonly action: 'check' | 'create' | 'forget' | 'delete'
 }
 
 export interface DescribedShareMember
