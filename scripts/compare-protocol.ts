@@ -113,6 +113,7 @@ const ownFields: ReadonlySet<string> = new Set([
   'GroupMetadataValue.members.protocols',
   'GroupMetadataValue.members.runId',
   'OffsetCommitValue.taggedExpireTimestamp',
+  'OffsetFetch.response.groups.klammHasStarted',
   'ListTransactions.request.klammTopic',
   'ListTransactions.request.klammPartition',
   'ListTransactions.response.klammShards',

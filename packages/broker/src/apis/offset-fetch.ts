@@ -82,7 +82,8 @@ async function fetchGroup(
       asked.topics === null
         ? allTopics(image, reply, isById)
         : requestedTopics(asked.topics, known ?? [], reply)
-    return { groupId, topics: found, errorCode: errorCodes.NONE }
+    const klammHasStarted = reply.hasStarted === true
+    return { groupId, topics: found, errorCode: errorCodes.NONE, klammHasStarted }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     return refused(asked, errorCodes[groupError(error.errorName)])
@@ -163,7 +164,8 @@ function failedTopic({ name, topicId, partitionIndexes }: RequestedTopic, errorC
 
 /** Also sets the error on each partition, because v1 has no top-level error. */
 function refused({ groupId, topics }: RequestedGroup, errorCode: number): GroupResponse {
-  return { groupId, topics: topics?.map(topic => failedTopic(topic, errorCode)) ?? [], errorCode }
+  const failed = topics?.map(topic => failedTopic(topic, errorCode)) ?? []
+  return { groupId, topics: failed, errorCode, klammHasStarted: false }
 }
 
 function response(groups: readonly GroupResponse[], apiVersion: number): OffsetFetchResponse {

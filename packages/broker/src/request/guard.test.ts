@@ -193,7 +193,8 @@ test('OffsetFetch denies unauthorized topics if requested by name, and otherwise
     const partitions = [{ ...partition, metadata: 'm', errorCode: NONE }]
     return { name, topicId: zeroUuid, partitions }
   }
-  const group = { groupId: 'own', errorCode: NONE, topics: ['own', 'theirs'].map(committed) }
+  const topics = ['own', 'theirs'].map(committed)
+  const group = { groupId: 'own', errorCode: NONE, topics, klammHasStarted: false }
   const response = { throttleTimeMs: 0, errorCode: NONE, topics: [], groups: [group] }
   const { api } = answering(OffsetFetch, response)
   const access = accessOf([ownTopic, ownGroup])

@@ -257,7 +257,7 @@ answer(OffsetFetch, (request, context) => {
             topics: request.topics?.map(t => ({ ...t, topicId: '' })) ?? null,
           },
         ]
-  const groups = asked.map(group => committedOf(group, context))
+  const groups = asked.map(group => ({ ...committedOf(group, context), klammHasStarted: false }))
   const [first] = groups
   return {
     throttleTimeMs: 0,

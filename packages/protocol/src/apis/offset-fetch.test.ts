@@ -46,6 +46,7 @@ responseGoldens(
         groupId: 'g',
         topics: [{ name: 't', topicId: sampleUuid, partitions: [partition] }],
         errorCode: 16,
+        klammHasStarted: false,
       },
     ],
   },

@@ -91,6 +91,8 @@ export const OffsetFetch = apiSchema({
           }),
         }),
         errorCode: int16(),
+        /** Klamm only: a consumer of the group had committed in a topic that is deleted. */
+        klammHasStarted: bool({ tag: 10_000 }),
       },
       { since: 8 },
     ),

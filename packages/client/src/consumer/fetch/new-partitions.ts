@@ -66,16 +66,17 @@ export class NewPartitions {
 
   /**
    * A consumer commits its start in every partition. So if the group has an offset in any of the
-   * subscribed topics, it has had its first start, and the partitions without one came later.
+   * subscribed topics, it has had its first start, and the partitions without one came later. So
+   * it has if `hasStarted`, which stands for the offsets that were deleted with their topics.
    *
    * That does not hold for offsets from an administrator or from KafkaJS, which have no leader
    * epoch. An old partition can still be mistaken for a new one; see
    * docs/internals/design/coordinators.md#new-partitions.
    */
-  infer(topics: readonly TopicOffsets[]): void {
+  infer(topics: readonly TopicOffsets[], hasStarted: boolean): void {
     const isOfConsumer = (each: CommittedOffset | undefined): boolean =>
       each?.error === 'UNSTABLE_OFFSET_COMMIT' || (each?.leaderEpoch ?? -1) >= 0
-    if (!topics.some(({ committed }) => committed.some(isOfConsumer))) return
+    if (!hasStarted && !topics.some(({ committed }) => committed.some(isOfConsumer))) return
     for (const { topicId, asksForEnd, committed } of topics) {
       const first = committed.findIndex(each => (each?.offset ?? -1) < 0)
       if (first < 0 || (asksForEnd && !committed.some(isOfConsumer))) continue

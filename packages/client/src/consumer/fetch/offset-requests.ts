@@ -163,6 +163,8 @@ export interface CommittedOffsets {
    * earlier topic of the same name.
    */
   readonly isByTopicId: boolean
+  /** Whether the group had offsets in a topic that is deleted. Only Klamm's brokers tell. */
+  readonly hasStarted: boolean
 }
 
 /** The last OffsetFetch version that identifies topics by name; later ones use topic ids. */
@@ -221,7 +223,7 @@ export async function committedOffsets(
       })
     }
   }
-  return { offsets: found, isByTopicId }
+  return { offsets: found, isByTopicId, hasStarted: response.groups[0]?.klammHasStarted ?? false }
 }
 
 function grouped(list: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {

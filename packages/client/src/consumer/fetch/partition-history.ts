@@ -37,13 +37,14 @@ export class PartitionHistory {
     const wanted = topics.flatMap(({ name: topic, topicId, partitions }) => {
       return partitions.map(({ partition }) => ({ topic, topicId, partition }))
     })
-    const isNeeded = wanted.length > 1 && topics.some(({ name }) => resetPolicy(name) === 'latest')
+    const isNeeded = wanted.length > 0 && topics.some(({ name }) => resetPolicy(name) === 'latest')
     if (groupId === undefined || !isNeeded) return
     const { env, options, problem } = this.#core
     const reading = problem.of('reading committed offsets')
     const onRetry = (error: unknown): void => reading.failed(error)
     try {
-      const { offsets } = await retrying(env, { retry: options.retry, signal, onRetry }, () => {
+      const retry = { retry: options.retry, signal, onRetry }
+      const { offsets, hasStarted } = await retrying(env, retry, () => {
         return committedOffsets(this.#core, groupId, wanted, signal)
       })
       reading.succeeded()
@@ -52,7 +53,7 @@ export class PartitionHistory {
         asksForEnd: asksForEnd(name),
         committed: partitions.map(({ partition }) => offsets.get(`${name}-${partition}`)),
       }))
-      this.#newPartitions.infer(read)
+      this.#newPartitions.infer(read, hasStarted)
     } catch (error) {
       // The lookup of the start offsets meets the same error, and reports it.
       if (!KafkaError.is(error)) throw error

@@ -62,7 +62,12 @@ export const refusals = {
     }),
   })),
   OffsetFetch: refusal(OffsetFetch, ({ groups }, errorCode) => {
-    const refused = groups.map(({ groupId }) => ({ groupId, topics: [], errorCode }))
+    const refused = groups.map(({ groupId }) => ({
+      groupId,
+      topics: [],
+      errorCode,
+      klammHasStarted: false,
+    }))
     return { throttleTimeMs, topics: [], errorCode, groups: refused }
   }),
   'OffsetFetch, of a partition': refusal(OffsetFetch, ({ groups }, errorCode) => {
@@ -70,6 +75,7 @@ export const refusals = {
     const answered = groups.map(({ groupId, topics }) => ({
       groupId,
       errorCode: 0,
+      klammHasStarted: false,
       topics: (topics ?? []).map(({ name, topicId, partitionIndexes }) => {
         const partitions = partitionIndexes.map(partitionIndex => {
           return { partitionIndex, ...nothing, errorCode }

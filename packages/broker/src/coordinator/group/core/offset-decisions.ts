@@ -21,6 +21,13 @@ import type {
 /** Maximum tombstones per batch; any further ones go into the next batch. */
 export const maxTombstonesPerBatch = 1_000
 
+/**
+ * When a topic's deletion removes a consumer's offsets, their group gets the offset -1 in partition
+ * 0 of this name, which no topic can have. Without that trace, a group whose topics are all created
+ * again would look new, and start at their end. It expires and is deleted like any offset.
+ */
+export const startTrace = ''
+
 /** Validates a commit for a group that does not exist yet. */
 export function validateFirstCommit(request: OffsetCommitRequest): ErrorName {
   // A consumer with manual assignment, or an admin client, uses the group only to store offsets.
@@ -94,6 +101,7 @@ export function fetch(
   const isAll = request.topics === undefined
   const asked = request.topics ?? allTopics(offsets, groupId)
   const topics: OffsetFetchReply['topics'][number][] = []
+  let hasStarted = offsets.candidates(groupId, startTrace, 0).length > 0
   for (const { topic, topicId, partitions } of asked) {
     const found: FetchedOffset[] = []
     let knownId = topicId
@@ -107,11 +115,13 @@ export function fetch(
       const value = offsets.get(view, groupId, topic, partition)
       if (isAll && value === undefined) continue
       knownId ??= value?.topicId
+      // The deletion of the earlier topic has yet to be processed.
+      hasStarted ||= !isOfTopic(value, topicId) && isOfConsumer(value)
       found.push(fetched(partition, isOfTopic(value, topicId) ? value : undefined))
     }
     if (found.length > 0 || !isAll) topics.push({ topic, topicId: knownId, partitions: found })
   }
-  return { topics }
+  return hasStarted ? { topics, hasStarted } : { topics }
 }
 
 /** Handles OffsetDelete. Offsets of topics that the group is subscribed to are not deleted. */
@@ -203,15 +213,23 @@ export function deleteTopicOffsets(
   const { topic, topicId } = operation
   let count = 0
   for (const groupId of offsets.groupIds()) {
+    let hasTrace = false
     for (const partition of offsets.partitions(groupId, topic)) {
       // Suppose that the topic was recreated under the same name, and the group has committed an
       // offset for the new topic, possibly in an open transaction. A tombstone for the old topic's
       // offset would delete the new offset too. So skip the partition in that case.
       const values = offsets.candidates(groupId, topic, partition)
       if (values.length === 0 || !values.every(value => isOfTopic(value, topicId))) continue
-      if (count === maxTombstonesPerBatch) {
+      if (count >= maxTombstonesPerBatch) {
         effects.continueSoon(operation)
         return
+      }
+      if (!hasTrace && values.some(isOfConsumer)) {
+        const times = { commitWallMs: effects.at.wallMs, expireWallMs: undefined }
+        const value = { offset: -1, leaderEpoch: -1, metadata: '', topicId: undefined, ...times }
+        effects.append({ kind: 'offsetCommit', groupId, topic: startTrace, partition: 0, value })
+        hasTrace = true
+        count += 1
       }
       effects.append({ kind: 'offsetTombstone', groupId, topic, partition })
       count += 1
@@ -231,6 +249,7 @@ export function missedDeletions(
   const missed = new Map<string, TopicDeletedOperation>()
   for (const groupId of offsets.groupIds()) {
     for (const { topic, values } of offsets.partitionsOf(groupId)) {
+      if (topic === startTrace) continue
       const currentId = topicIdOf(topic)
       for (const value of values) {
         if (currentId !== undefined && isOfTopic(value, currentId)) continue
@@ -261,6 +280,11 @@ function isOfTopic(value: CommittedOffset | undefined, topicId: string | undefin
   return value?.topicId === undefined || topicId === undefined || value.topicId === topicId
 }
 
+/** An administrator's offsets have no leader epoch. */
+function isOfConsumer(value: CommittedOffset | undefined): boolean {
+  return (value?.leaderEpoch ?? -1) >= 0
+}
+
 function fetched(partition: number, value: CommittedOffset | undefined): FetchedOffset {
   if (value === undefined) return { partition, offset: -1, leaderEpoch: -1, metadata: '' }
   const { offset, leaderEpoch, metadata } = value
@@ -270,6 +294,7 @@ function fetched(partition: number, value: CommittedOffset | undefined): Fetched
 function allTopics(offsets: Offsets, groupId: string): readonly OffsetFetchTopic[] {
   const topics: OffsetFetchTopic[] = []
   for (const topic of offsets.topics(groupId)) {
+    if (topic === startTrace) continue
     topics.push({ topic, topicId: undefined, partitions: [...offsets.partitions(groupId, topic)] })
   }
   return topics

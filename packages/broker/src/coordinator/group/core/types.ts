@@ -215,6 +215,8 @@ export interface OffsetFetchTopic {
 }
 
 export interface OffsetFetchReply {
+  /** Set if a consumer of the group had committed in a topic that is deleted. */
+  readonly hasStarted?: true
   readonly topics: readonly {
     readonly topic: string
     /** The id of the topic that the offsets were committed for, if known. */
