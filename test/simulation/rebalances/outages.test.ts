@@ -255,7 +255,7 @@ describe.each(['classic', 'consumer'] as const)('with the %s protocol', groupPro
     }))
 })
 
-test.each(['consumer', 'pipeline'])('the signal of run acts as stop or close of a %s', kind =>
+test.each(['consumer', 'pipeline'])('the signal of run stops a %s within the time of close', kind =>
   scene(1, async at => {
     await fill(at, 1)
     const [stop, { clock }] = [new AbortController(), at.world]

@@ -1,7 +1,7 @@
 // The programs of docs/streams/partitions.md, on a database in memory. They run in the simulator
 // and on real clusters. Each message has a unique value.
 
-import type { Consumer, ConsumerOptions, Message, TopicPartition } from '@klamm/client'
+import type { Consumer, ConsumerOptions, Message, RunOptions, TopicPartition } from '@klamm/client'
 
 /** The messages that count in a partition, and the offset after them. */
 interface Row {
@@ -39,6 +39,20 @@ export interface Site {
 export const keyOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`
 const valuesOf = (messages: readonly Message[]): string[] => messages.map(each => `${each.value}`)
 
+/** The guide stops with `close`, which lets the running handlers finish. */
+function runUntil(
+  signal: AbortSignal,
+  consumer: Consumer,
+  options: RunOptions<Buffer, Buffer>,
+): Promise<void> {
+  const failed = Promise.withResolvers<void>()
+  const running = Promise.race([consumer.run(options), failed.promise])
+  const close = (): void => void consumer.close().catch(failed.reject)
+  if (signal.aborted) close()
+  else signal.addEventListener('abort', close, { once: true })
+  return running
+}
+
 async function ownOffsets({ db, roundTrip, signal, ...site }: Site): Promise<void> {
   await using consumer = site.consumer({
     async onPartitionsAssigned(partitions) {
@@ -47,8 +61,7 @@ async function ownOffsets({ db, roundTrip, signal, ...site }: Site): Promise<voi
     },
     autoCommit: false,
   })
-  await consumer.run({
-    signal,
+  await runUntil(signal, consumer, {
     async eachBatch(batch) {
       db.delivered.push(...valuesOf(batch.messages))
       await roundTrip()
@@ -61,8 +74,7 @@ async function ownOffsets({ db, roundTrip, signal, ...site }: Site): Promise<voi
 
 async function batchingSink({ db, roundTrip, signal, ...site }: Site): Promise<void> {
   await using consumer = site.consumer({})
-  await consumer.run({
-    signal,
+  await runUntil(signal, consumer, {
     size: 7,
     maxWait: '3s',
     async eachBatch({ messages }) {
@@ -92,8 +104,7 @@ async function ownBuffer({ db, roundTrip, signal, ...site }: Site): Promise<void
       await commit()
     },
   })
-  await consumer.run({
-    signal,
+  await runUntil(signal, consumer, {
     async eachMessage(message) {
       db.delivered.push(`${message.value}`)
       if (buffers.get(keyOf(message))!.length >= 20) await flush([message])
@@ -124,8 +135,7 @@ async function state(site: Site, options: ConsumerOptions = {}): Promise<void> {
     },
     onPartitionsLost: partitions => partitions.map(each => rows.delete(keyOf(each))),
   })
-  await consumer.run({
-    signal,
+  await runUntil(signal, consumer, {
     async eachMessage(message) {
       db.delivered.push(`${message.value}`)
       const key = keyOf(message)
@@ -156,8 +166,7 @@ function join(site: Site): Promise<void> {
 
 async function byKey({ db, roundTrip, signal, ...site }: Site): Promise<void> {
   await using consumer = site.consumer({})
-  await consumer.run({
-    signal,
+  await runUntil(signal, consumer, {
     size: 10,
     concurrency: 2,
     async eachBatch({ messages }) {

@@ -1,7 +1,9 @@
 // The edges of the rule that a consumer moves past no unfinished message. `no-skips.ts` generates
 // the usual cases.
 
-import type { BatchContext, ConsumerOptions, Message } from '@klamm/client'
+import { Writable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import type { BatchContext, ConsumerOptions, Kafka, Message } from '@klamm/client'
 import { describe, expect, test } from 'vitest'
 import { base, never, scene } from './scene.ts'
 
@@ -34,15 +36,138 @@ describe.each([{}, { handlerTimeoutMs: 60_000 }])('with %o, a stop during a batc
   )
 })
 
-test('a pipeline repeats a batch during which its signal aborts', () =>
-  scene(1, async ({ kafka, send, committed }) => {
-    await send(0, 3)
-    const stop = new AbortController()
-    const reader = kafka.pipeline({ consumer: base })
-    await reader.run({ signal: stop.signal, eachBatch: () => stop.abort() })
-    await reader.close()
-    expect(await committed()).toEqual({})
+describe.each([{}, { handlerTimeoutMs: 60_000 }])('with %o, the signal of run', own => {
+  describe.each(['consumer', 'pipeline'])('of a %s', kind => {
+    test.each([
+      ['leaves the running message', 'eachMessage', false, {}],
+      ['leaves the running batch', 'eachBatch', false, {}],
+      ['commits a message whose handler has aborted it', 'eachMessage', true, { 0: 1 }],
+      ['leaves a batch whose handler has aborted it', 'eachBatch', true, {}],
+    ])('%s', (_, name, isOwn, offsets) =>
+      scene(1, async ({ kafka, send, sleep, committed }) => {
+        await send(0, 3)
+        const [stop, started] = [new AbortController(), Promise.withResolvers<void>()]
+        const options = { ...base, ...own }
+        const reader =
+          kind === 'pipeline' ? kafka.pipeline({ consumer: options }) : kafka.consumer(options)
+        async function handler(): Promise<void> {
+          started.resolve()
+          await sleep(50)
+          if (isOwn) stop.abort()
+        }
+        const running = reader.run({ signal: stop.signal, [name]: handler })
+        await started.promise
+        if (!isOwn) stop.abort()
+        await running
+        expect(await committed()).toEqual(offsets)
+      }),
+    )
+  })
+})
+
+test('after the signal of run, what a handler resolves counts, and no partial batch begins', () =>
+  scene(2, async ({ kafka, send, sleep, committed }) => {
+    await Promise.all([send(0, 3), send(1, 1)])
+    const [stop, seen] = [new AbortController(), [] as number[]]
+    await kafka.consumer(base).run({
+      signal: stop.signal,
+      size: 3,
+      maxWait: '1m',
+      async eachBatch({ partition }, { resolveOffset }) {
+        seen.push(partition)
+        await sleep(2_000)
+        stop.abort()
+        resolveOffset(1)
+      },
+    })
+    expect([seen, await committed()]).toEqual([[0], { 0: 2 }])
   }))
+
+test('the signal of a share consumer gives back the running messages of other handlers', () =>
+  scene(1, async ({ kafka, send, sleep }) => {
+    const [options, stop] = [{ groupId: 's', topics: ['t'] }, new AbortController()]
+    const first = kafka.shareConsumer(options)
+    const running = first.run({
+      signal: stop.signal,
+      concurrency: 3,
+      async eachMessage(message) {
+        await sleep(message.offset === 0 ? 1_000 : 2_000)
+        stop.abort()
+        if (message.offset === 2) await message.accept()
+      },
+    })
+    await Promise.all([first.joined(), sleep(10_000)])
+    await Promise.all([send(0, 3), running])
+    const seen: number[][] = []
+    const next = kafka.shareConsumer(options)
+    void next.run({ eachMessage: each => seen.push([each.offset, each.deliveryCount]) })
+    await sleep(10_000)
+    expect(seen).toEqual([[1, 1]])
+  }))
+
+describe('the pipeline of node:stream', () => {
+  const failing = (): Writable =>
+    new Writable({ objectMode: true, write: (_, __, done) => done(new Error('written')) })
+  const { groupId, topics, fromBeginning } = base
+
+  test.each<[string, (kafka: Kafka) => Promise<AsyncIterable<unknown>>]>([
+    ['messages', async kafka => kafka.consumer(base).messages()],
+    ['batches', async kafka => kafka.consumer(base).batches()],
+    ['a partition', async kafka => (await kafka.consumer(base).partitions().next()).value!],
+    ['a share consumer', async kafka => kafka.shareConsumer({ groupId, topics }).messages()],
+  ])('is refused for %s', (_, sourceOf) =>
+    scene(1, async ({ kafka, send, sleep }) => {
+      const piping = pipeline(await sourceOf(kafka), failing()).catch(error => error)
+      await sleep(10_000)
+      await send(0, 3)
+      expect(await piping).toMatchObject({
+        code: 'ERR_INVALID_ARGUMENT',
+        message: expect.stringContaining('await each write'),
+      })
+    }),
+  )
+
+  test.each<ConsumerOptions>([
+    { ...base, autoCommit: false },
+    { topics, fromBeginning, partitions: 'all' },
+  ])('works if nothing is committed automatically: %o', options =>
+    scene(1, async ({ kafka, send }) => {
+      await send(0, 3)
+      const take = async (source: AsyncIterable<Message>): Promise<number | undefined> => {
+        for await (const { offset } of source) return offset
+        return undefined
+      }
+      const taken = Promise.withResolvers<number | undefined>()
+      void pipeline(kafka.consumer(options).messages(), source => take(source).then(taken.resolve))
+      expect(await taken.promise).toBe(0)
+    }),
+  )
+})
+
+describe.each(['classic', 'consumer'] as const)('a stopped %s group', groupProtocol => {
+  test.each([
+    ['reads a re-created topic from its beginning', 1, false, ['t 0']],
+    ['reads it after the check for unused groups', 2, false, ['t 0']],
+    ['has a first start again after its deletion', 1, true, []],
+  ])('%s', (_, numPartitions, isDeleted, expected) =>
+    scene(numPartitions, async ({ kafka, send, sleep }) => {
+      const [admin, seen] = [kafka.admin(), [] as string[]]
+      const first = kafka.consumer({ ...atEnd, groupProtocol })
+      await first.joined()
+      await first.close()
+      await admin.deleteTopics({ topics: ['t'] })
+      await sleep(numPartitions === 2 ? 660_000 : 0)
+      await admin.createTopics({ topics: [{ topic: 't', numPartitions }] })
+      await send(0, 1)
+      expect(await admin.fetchOffsets({ groupId: 'g' })).toEqual([])
+      if (isDeleted) await admin.deleteGroups(['g'])
+      const next = kafka.consumer({ ...atEnd, groupProtocol })
+      void next.run(valuesInto(seen))
+      await next.caughtUp()
+      expect(seen).toEqual(expected)
+    }),
+  )
+})
 
 test('an offset beyond the end is read from the oldest message, unless it was sought', () =>
   scene(1, async ({ kafka, send, sleep }) => {

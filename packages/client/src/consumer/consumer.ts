@@ -139,7 +139,11 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     const engine = this.#begin(limits)
     const abort = new AbortController()
     const onEnd = (): void => abort.abort()
+    let loop: RunLoop<K, V> | undefined
     const onAbort = (): void => {
+      loop?.interrupt()
+      // A partial batch would count as interrupted, so leave it to the next owner.
+      engine.setBatchLimits(undefined)
       // A `stop` or `close` that is in progress has its own timeout.
       if (this.#stopped === undefined) void this.#stopWithin(closeTimeoutMs)
     }
@@ -156,7 +160,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
         events: this.#events,
         recordErrors: this.#recordErrors,
       }
-      const loop = new RunLoop(deps, options, abort.signal)
+      loop = new RunLoop(deps, options, abort.signal)
       engine.deliveryEnd.signal.addEventListener('abort', onEnd)
       signal?.addEventListener('abort', onAbort)
       if (signal?.aborted === true) onAbort()
@@ -184,7 +188,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   /**
    * Iterates over the messages of all assigned partitions. Requesting the next message marks the
    * previous one as processed. Leaving the loop or aborting `signal` does not mark the current
-   * message, which is therefore redelivered unless it was committed.
+   * message, which is therefore redelivered unless it was committed. With automatic commits,
+   * `pipeline` of node:stream rejects this iterator, because a stream buffers messages.
    */
   messages(options: SignalOptions = {}): AsyncIterableIterator<Message<K, V>, undefined> {
     checkOptions('consumer.messages', options)
@@ -519,6 +524,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       clock: this.#core.env.clock,
       recordErrors: this.#recordErrors,
       handlers: engine.handlers,
+      consumer: this.#options,
       beforeReturn: () => this.#finishStopOfHandler(engine),
       stopSignal: engine.deliveryEnd.signal,
       failure: () => engine.failure,

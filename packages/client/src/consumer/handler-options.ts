@@ -65,6 +65,20 @@ export function checkIterable({ retry, timeoutMs }: Handling): void {
   throw invalid(`${name} does not apply to the body of a loop: use run(), or remove the option`)
 }
 
+/**
+ * Makes `pipeline` of node:stream throw for an iterator whose items are finished when the next is
+ * requested. It takes an object with `pipe` and `on` for a stream, and calls `on` before it reads.
+ */
+export function refusePipeline<T extends object>(iterator: T): T {
+  const refuse = (): never => {
+    throw invalid(
+      'a consumer cannot feed a Node.js stream, which would buffer messages that count as ' +
+        'processed: await each write in a for await loop, or in the handler of run()',
+    )
+  }
+  return Object.defineProperties(iterator, { pipe: { value: refuse }, on: { value: refuse } })
+}
+
 function delaysOf(
   backoff: ConsumerHandlerOptions['backoff'] = { type: 'exponential', delay: 1_000 },
 ): Omit<RetryPolicy, 'attempts'> {

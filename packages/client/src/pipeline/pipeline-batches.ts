@@ -141,8 +141,7 @@ export class BatchProcessor<K, V, OutK, OutV> {
     if (eachMessage === undefined) {
       attempt.count = most
       await eachBatch?.(partOf(batch, from, from + most), output)
-      // The handler may have left its loop because of this signal, so the transaction must abort.
-      return handlers.signal?.throwIfAborted()
+      return
     }
     const endMs = attempt.startMs + Math.min(commitIntervalMs, this.#pace.timeoutMs / 2)
     do {

@@ -24,7 +24,10 @@ export interface PipelineHandlers<K = Buffer, V = Buffer, OutK = RawData, OutV =
   readonly eachBatch?:
     | ((batch: Batch<K, V>, output: PipelineOutput<OutK, OutV>) => unknown)
     | undefined
-  /** Aborting it is the same as calling `close()`. */
+  /**
+   * Aborting it closes the pipeline. A running handler may have given up because of it, so its
+   * transaction is aborted, unless it is an `eachMessage` that has aborted the signal itself.
+   */
   readonly signal?: AbortSignal | undefined
   /** @internal Has no effect. */
   readonly abortHandlers?: boolean | undefined

@@ -82,13 +82,16 @@ test('resends offsets rejected due to a rebalance if the partition is still assi
   expect(sent.map(({ request }) => request.generationIdOrMemberEpoch)).toEqual([1, 2])
 })
 
-test.for(['close', 'signal'])('%s commits the handled messages, and handles no more', async how => {
+test.each([
+  ['close', 'commits', [1]],
+  ['signal', 'aborts', []],
+])('%s %s the running transaction, and handles no more', async (how, _, committed) => {
   const all = copier(() => all.sleep(50))
   await all.fake.until(() => all.handled.length > 0)
   await all.fake.settle(
     Promise.all([how === 'close' ? all.pipeline.close() : all.stop.abort(), all.running]),
   )
-  expect([values(all.fake, 'out'), all.coordinator.committed]).toEqual([['a'], [1]])
+  expect([values(all.fake, 'out'), all.coordinator.committed]).toEqual([['a'], committed])
 })
 
 test('the pipeline stops instead of reprocessing if a commit’s outcome is unknown', async () => {

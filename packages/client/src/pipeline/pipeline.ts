@@ -10,6 +10,7 @@ import {
   isTransactionFailure,
   reportsGaps,
 } from '../consumer/delivery/run-loop.ts'
+import { RunSignal } from '../consumer/delivery/run-signal.ts'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
@@ -128,7 +129,11 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     if (this.#hasRun) throw invalid('run can be called only once; create a new pipeline')
     if (this.#closing.signal.aborted) throw new KafkaError('ERR_CLOSED', 'the pipeline was closed')
     this.#hasRun = true
-    const onAbort = (): void => this.#closing.abort()
+    const runSignal = new RunSignal()
+    const onAbort = (): void => {
+      runSignal.onAbort()
+      this.#closing.abort()
+    }
     signal?.addEventListener('abort', onAbort)
     if (signal?.aborted === true) onAbort()
     try {
@@ -137,7 +142,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
         env: this.#core.env,
         consumer: this.#consumer,
         producer: this.#producer,
-        handlers: this.#withTimeouts(handlers),
+        handlers: this.#withTimeouts(interruptible(handlers, runSignal)),
         timeoutMs: this.#timeoutMs,
         closing: this.#closing.signal,
       })
@@ -205,4 +210,20 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     }
     return !signal.aborted && !scope.signal.aborted
   }
+}
+
+/** Handlers that throw, and so abort their transaction, if they may have given up at the signal. */
+function interruptible<K, V, OutK, OutV>(
+  { eachMessage, eachBatch, signal }: PipelineHandlers<K, V, OutK, OutV>,
+  runSignal: RunSignal,
+): PipelineHandlers<K, V, OutK, OutV> {
+  if (signal === undefined) return { eachMessage, eachBatch }
+  const checked = <Args extends unknown[]>(handler: ((...args: Args) => unknown) | undefined) =>
+    handler &&
+    (async (...args: Args): Promise<void> => {
+      const isInterrupted = await runSignal.interrupts(() => handler(...args))
+      // The loop over a batch may also end at an abort of its own.
+      if (isInterrupted || eachBatch !== undefined) signal.throwIfAborted()
+    })
+  return { eachMessage: checked(eachMessage), eachBatch: checked(eachBatch) }
 }

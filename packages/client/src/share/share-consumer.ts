@@ -3,8 +3,9 @@
 import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
 import type { SignalOptions } from '../consumer/consumer.ts'
+import { RunSignal } from '../consumer/delivery/run-signal.ts'
 import { EventHub } from '../consumer/events.ts'
-import { checkIterable, type Handling } from '../consumer/handler-options.ts'
+import { checkIterable, type Handling, refusePipeline } from '../consumer/handler-options.ts'
 import type { ClientCore } from '../core.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
 import { checkOptions, positiveInt32 } from '../option-checks.ts'
@@ -67,10 +68,19 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#start()
     if (this.#isConsuming) throw invalid('run() or messages() is already active on this consumer')
     this.#isConsuming = true
-    this.#engine.slots.open(handling)
+    const [{ signal }, runSignal] = [options, new RunSignal()]
+    const eachMessage = async (message: ShareMessage<K, V>): Promise<void> => {
+      if (!(await runSignal.interrupts(() => handling.eachMessage(message)))) return
+      // This rejects if the handler has acknowledged the message.
+      message.release({ attempted: false }).catch(() => {})
+    }
+    const isWatched = signal !== undefined && handling.autoAccept && !this.#isIterated
+    this.#engine.slots.open(isWatched ? { ...handling, eachMessage } : handling)
     this.#engine.wake()
-    const { signal } = options
-    const onAbort = (): void => void this.close()
+    const onAbort = (): void => {
+      runSignal.onAbort()
+      void this.close()
+    }
     signal?.addEventListener('abort', onAbort)
     if (signal?.aborted === true) onAbort()
     await this.#closed.promise
@@ -82,9 +92,14 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Iterates over messages, one at a time. If the loop body does not acknowledge a message itself,
    * the message is accepted when the loop requests the next one, or released when the loop exits.
    * Exiting the loop also closes the consumer. Once `signal` has aborted, such a message is always
-   * released, and the delivery does not count as an attempt.
+   * released, and the delivery does not count as an attempt. `pipeline` of node:stream rejects this
+   * iterator, because a stream buffers messages.
    */
-  async *messages(options: SignalOptions = {}): AsyncGenerator<ShareMessage<K, V>, void> {
+  messages(options: SignalOptions = {}): AsyncGenerator<ShareMessage<K, V>, void> {
+    return refusePipeline(this.#messages(options))
+  }
+
+  async *#messages(options: SignalOptions): AsyncGenerator<ShareMessage<K, V>, void> {
     checkOptions('shareConsumer.messages', options)
     const { signal } = options
     checkIterable(this.#handling)

@@ -59,7 +59,10 @@ export interface ShareRunOptions<K = Buffer, V = Buffer> {
    * `true`.
    */
   readonly autoAccept?: boolean | undefined
-  /** Aborting this signal closes the consumer gracefully. */
+  /**
+   * Aborting it closes the consumer. Running handlers may have given up because of it, so their
+   * messages are not accepted automatically, except that of a handler which has aborted it.
+   */
   readonly signal?: AbortSignal | undefined
 }
 

@@ -42,6 +42,7 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
         clock: this.#clock,
         recordErrors: this.#recordErrors,
         handlers: this.#engine.handlers,
+        consumer: this.#engine.options,
         // Aborts when the partition is revoked or the consumer stops.
         stopSignal: partition.abort.signal,
         failure: () => this.#engine.failure,

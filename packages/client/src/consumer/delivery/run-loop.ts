@@ -45,7 +45,11 @@ export interface RunOptions<K, V> extends ConsumerBatchOptions {
   readonly eachBatchAutoResolve?: boolean | undefined
   /** The number of partitions processed concurrently. Default: 1. */
   readonly concurrency?: number | undefined
-  /** Aborting it is the same as calling `stop()`. */
+  /**
+   * Aborting it stops the consumer. Running handlers may have given up because of it, so their
+   * messages are delivered again, except those that they commit or pass to `resolveOffset`, and
+   * that of an `eachMessage` which has aborted it. `stop()` lets running handlers finish.
+   */
   readonly signal?: AbortSignal | undefined
   /** @internal Has no effect. */
   readonly abortHandlers?: boolean | undefined
@@ -89,6 +93,8 @@ export class RunLoop<K, V> {
   readonly #failures: HandlerFailures<K, V>
   /** Whether the handler has ever read the `signal` of its context. It may have kept it. */
   #usesSignal = false
+  /** Set when the `signal` of `run` has aborted: the workers whose handler has aborted it. */
+  #aborters: readonly TrackedTask[] | undefined
 
   /** Throws ERR_INVALID_ARGUMENT if the options in `run` are invalid. */
   constructor(deps: RunLoopDependencies<K, V>, run: RunOptions<K, V>, signal: AbortSignal) {
@@ -113,6 +119,11 @@ export class RunLoop<K, V> {
   async run(): Promise<void> {
     const { concurrency = 1 } = this.#run
     await Promise.all(Array.from({ length: concurrency }, () => this.#work()))
+  }
+
+  /** Like `RunSignal.onAbort`. This class uses its workers' tasks, which cost nothing per message. */
+  interrupt(): void {
+    this.#aborters = this.#deps.handlers.current()
   }
 
   async #work(): Promise<void> {
@@ -176,7 +187,7 @@ export class RunLoop<K, V> {
       try {
         const result = this.#handle(message, context)
         if (isThenable(result)) await result
-        if (this.mayHaveGivenUp(signal)) return partition.rewind()
+        if (this.mayHaveGivenUp(signal, task)) return partition.rewind()
       } catch (error) {
         if (!(await this.#failures.handle(partition, [message], error))) return
       }
@@ -194,10 +205,12 @@ export class RunLoop<K, V> {
   }
 
   /**
-   * Whether a handler that has returned may have done so because of its signal. One that has never
-   * seen the signal has finished, so a graceful stop or rebalance repeats none of its messages.
+   * Whether a handler that has returned may have done so because of a signal. One that has never
+   * seen its own has finished, so `stop` or a rebalance repeats none of its messages. Any handler
+   * may know that of `run`. A batch passes no `task`: its loop may end at an abort of its own.
    */
-  mayHaveGivenUp(signal: AbortSignal): boolean {
+  mayHaveGivenUp(signal: AbortSignal, task?: TrackedTask): boolean {
+    if (this.#aborters !== undefined && !(task && this.#aborters.includes(task))) return true
     return this.#usesSignal && signal.aborted
   }
 

@@ -94,7 +94,12 @@ export class RunningHandlers {
 
   /** Whether the current code was called from a handler. */
   get isInsideHandler(): boolean {
-    return [...this.#handlers.keys()].some(task => task.isCurrent)
+    return this.current().length > 0
+  }
+
+  /** The handlers from which the current code was called. */
+  current(): TrackedTask[] {
+    return [...this.#handlers.keys()].filter(task => task.isCurrent)
   }
 
   /**

@@ -5,6 +5,7 @@
 import type { Clock } from '@klamm/base/env'
 import type { TrackedTask } from '../../default-env.ts'
 import { abortedError } from '../../errors.ts'
+import { refusePipeline } from '../handler-options.ts'
 import { Batch, type Message } from '../message.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
 import type { Delivery } from './delivery.ts'
@@ -34,6 +35,7 @@ interface StreamOptions {
   readonly clock: Clock
   readonly recordErrors: RecordErrors
   readonly handlers: RunningHandlers
+  readonly consumer: { readonly autoCommit: boolean; readonly groupId: string | undefined }
   /** Aborting this signal ends the stream. `failure` then returns the error, if there was one. */
   readonly stopSignal: AbortSignal
   readonly failure: () => unknown
@@ -62,6 +64,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
     this.#source = source
     this.#options = options
     this.#yielder = new EventLoopYielder(options.clock)
+    if (options.consumer.autoCommit && options.consumer.groupId !== undefined) refusePipeline(this)
     this.#task = options.handlers.add({
       partition: () => source.partition,
       willReturn: () => this.#isInLoop,
