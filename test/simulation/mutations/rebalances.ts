@@ -83,6 +83,23 @@ export const rebalanceMutations: readonly Mutation[] = [
     apply: () => method(RunLoop.prototype, 'mayHaveGivenUp', () => () => false),
   },
   {
+    name: 'cli-skips-after-signal-of-run',
+    what: 'a batch is committed although its handler has returned at the signal of `run`',
+    hunt: huntSkips('batchesWithRunSignal'),
+    apply: () => method(RunLoop.prototype, 'interrupt', () => () => {}),
+  },
+  {
+    name: 'cli-skips-recreated-topics',
+    what: 'a group whose topics were all created again starts at their end',
+    hunt: huntSkips('eachMessage'),
+    apply: () =>
+      method(NewPartitions.prototype, 'infer', original => {
+        return function (topics) {
+          original.call(this, topics, false)
+        }
+      }),
+  },
+  {
     name: 'cli-skips-retained-messages',
     what: 'a consumer jumps to the end when retention has deleted its next message',
     hunt: huntSkips('eachMessage'),

@@ -1,10 +1,13 @@
 // GRP-16: generates programs with default options, in every way to consume, and gives them stops,
-// crashes, outages and absences. Each message that is sent after the first start must be finished.
+// crashes, outages, new topics, and absences of up to 40 days. Each message that is sent after the
+// first start must be finished, unless it is deleted while the group has yet to reach it.
 
 import { type Random, seededRandom } from '@klamm/base'
-import type { Admin, Consumer, Kafka, Message } from '@klamm/client'
+import type { Admin, Consumer, Kafka, Message, ShareConsumer } from '@klamm/client'
 import { Kafka as KafkaJs, logLevel } from '@klamm/client/kafkajs'
+import { SimWorld } from '@klamm/sim'
 import { type Simulation, simulate } from 'klamm/simulation'
+import { method } from '../mutations/patching.ts'
 import { demand } from '../violation.ts'
 
 interface Site {
@@ -31,7 +34,11 @@ function consuming(
   return { ended: consume(consumer), joined: consumer.joined(), stop: () => consumer.close() }
 }
 
-async function workOn(site: Site, messages: Iterable<Message>, signal: AbortSignal): Promise<void> {
+async function workOn(
+  site: Site,
+  messages: Iterable<Pick<Message, 'value'>>,
+  signal: AbortSignal,
+): Promise<void> {
   for (const each of messages) if (!(await site.work(each, () => signal.aborted))) return
 }
 
@@ -69,6 +76,11 @@ function kafkaJsWay(isBatch: boolean): (site: Site) => Running {
   }
 }
 
+function sharing(site: Site, consume: (consumer: ShareConsumer) => Promise<void>): Running {
+  const consumer = site.kafka.shareConsumer({ groupId: 'shared', topics: ['t', 'later'] })
+  return { ended: consume(consumer), joined: consumer.joined(), stop: () => consumer.close() }
+}
+
 export const ways = {
   eachMessage: site =>
     consuming(site, consumer =>
@@ -84,6 +96,28 @@ export const ways = {
         eachBatch: (batch, { signal }) => workOn(site, batch, signal),
       }),
     ),
+  messagesWithRunSignal: site =>
+    consuming(site, consumer => {
+      const { signal } = site
+      return consumer.run({ signal, eachMessage: message => workOn(site, [message], signal) })
+    }),
+  batchesWithRunSignal: site =>
+    consuming(site, consumer => {
+      const { signal } = site
+      return consumer.run({ signal, eachBatch: batch => workOn(site, batch, signal) })
+    }),
+  shareConsumer: site =>
+    sharing(site, consumer => {
+      const { signal } = site
+      return consumer.run({ signal, eachMessage: message => workOn(site, [message], signal) })
+    }),
+  shareLoop: site =>
+    sharing(site, async consumer => {
+      const { signal } = site
+      for await (const each of consumer.messages({ signal })) {
+        await workOn(site, [each], signal).catch(() => void each.release().catch(() => {}))
+      }
+    }),
   manualCommits: site =>
     consuming(
       site,
@@ -131,7 +165,30 @@ class DatabaseAway extends Error {}
 const config = {
   'offsets.topic.num.partitions': 1,
   'transaction.state.log.num.partitions': 1,
+  'share.coordinator.state.topic.num.partitions': 1,
   'group.initial.rebalance.delay.ms': 0,
+  'log.retention.check.interval.ms': 10_000,
+  'offsets.retention.check.interval.ms': 10_000,
+}
+
+/** Lets days pass on the wall clocks alone, by which messages and offsets expire. */
+class Calendar implements Disposable {
+  #world: SimWorld | undefined
+  #offsetMs = 0
+  readonly [Symbol.dispose] = method(SimWorld.prototype, 'node', original => {
+    const calendar = this
+    return function (name) {
+      if (calendar.#world !== this) [calendar.#world, calendar.#offsetMs] = [this, 0]
+      const node = original.call(this, name)
+      if (calendar.#offsetMs > 0) node.setWallOffset(calendar.#offsetMs)
+      return node
+    }
+  })
+
+  pass(days: number): void {
+    this.#offsetMs += days * 86_400_000
+    for (const node of this.#world!.nodes) node.setWallOffset(this.#offsetMs)
+  }
 }
 
 /** What was sent to a partition, and whether each message is still owed to the group. */
@@ -139,6 +196,7 @@ class Ledger {
   readonly counts = new Map([['t', 2]])
   readonly owed = new Set<string>()
   readonly #sent = new Map<string, string[]>()
+  #recreations = 0
   readonly #kafka: Kafka
   readonly #admin: Admin
 
@@ -153,7 +211,7 @@ class Ledger {
       const messages = Array.from({ length: partitions * count }, (_, n) => {
         const [partition, key] = [n % partitions, `${topic}-${n % partitions}`]
         const sent = this.#sent.get(key) ?? []
-        const value = `${key} at ${sent.length}`
+        const value = `${key} at ${sent.length}, after ${this.#recreations} re-creations`
         this.#sent.set(key, [...sent, value])
         this.owed.add(value)
         return { partition, value }
@@ -170,6 +228,32 @@ class Ledger {
     for (const value of deleted) this.owed.delete(value)
   }
 
+  /** Runs `work`, which may delete messages. Those that the group has passed stay owed. */
+  async deleting(work: () => Promise<void>): Promise<void> {
+    const passed = new Map<string, number>()
+    for (const { topic, partitions } of await this.#admin.fetchOffsets({ groupId: 'g' })) {
+      for (const { partition, offset } of partitions) passed.set(`${topic}-${partition}`, offset)
+    }
+    const sent = new Map(this.#sent)
+    await work()
+    for (const topic of this.counts.keys()) {
+      for (const { partition, low } of await this.#admin.fetchTopicOffsets(topic)) {
+        const key = `${topic}-${partition}`
+        const end = this.#sent.has(key) ? low : undefined
+        const deleted = sent.get(key)?.slice(Math.max(0, passed.get(key) ?? 0), end) ?? []
+        for (const value of deleted) this.owed.delete(value)
+      }
+    }
+  }
+
+  async recreate(): Promise<void> {
+    await this.#admin.deleteTopics({ topics: [...this.counts.keys()] })
+    const topics = [...this.counts].map(([topic, numPartitions]) => ({ topic, numPartitions }))
+    await this.#admin.createTopics({ topics })
+    this.#sent.clear()
+    this.#recreations += 1
+  }
+
   async grow(random: Random): Promise<void> {
     const topic = random.pick(['t', 'later'])
     const count = (this.counts.get(topic) ?? 0) + 1
@@ -179,8 +263,24 @@ class Ledger {
   }
 }
 
+/** What happens while no member runs. The default retention is seven days. */
+async function absence(
+  ledger: Ledger,
+  random: Random,
+  pass: (days: number) => Promise<void>,
+): Promise<void> {
+  if (random.chance(0.25)) await ledger.deleting(() => ledger.recreate())
+  if (random.chance(0.7)) await ledger.grow(random)
+  await ledger.send(3)
+  if (random.chance(0.4)) await ledger.expire()
+  const days = random.pick([0, 0, 0, 3, 8, 40])
+  await ledger.deleting(() => pass(days))
+  if (days > 0) await ledger.send(2)
+}
+
 async function play(
   world: Simulation,
+  calendar: Calendar,
   way: Way,
   seed: number,
   problems: string[],
@@ -229,10 +329,10 @@ async function play(
     if (ending !== 'stop') member[ending].abort()
     if (ending === 'abort') await member.ended
     await Promise.all([ending === 'kill' || member.stop(), peer?.stop()])
-    if (random.chance(0.7)) await ledger.grow(random)
-    await ledger.send(3)
-    if (random.chance(0.4)) await ledger.expire()
-    await clock.sleep(random.pick([0, 120_000]))
+    await absence(ledger, random, days => {
+      calendar.pass(days)
+      return clock.sleep(days === 0 ? random.pick([0, 120_000]) : 90_000)
+    })
   }
   const last = start()
   await last.joined
@@ -245,8 +345,9 @@ async function play(
 export async function runNoSkips(way: Way, seed: number): Promise<void> {
   const problems: string[] = []
   let owed: string[] = []
+  using calendar = new Calendar()
   await simulate({ seed, aim: false, brokers: 1, faults: [], config, limit: '1h' }, async world => {
-    owed = [...(await play(world, way, seed, problems)).owed]
+    owed = [...(await play(world, calendar, way, seed, problems)).owed]
   })
   demand('GRP-16', owed.length === 0, () => `the group moved past ${owed[0]}, which is unfinished`)
   demand('GRP-16', problems.length === 0, () => `${problems[0]}`)
