@@ -121,7 +121,7 @@ export class RunLoop<K, V> {
     await Promise.all(Array.from({ length: concurrency }, () => this.#work()))
   }
 
-  /** Like `RunSignal.onAbort`. This class uses its workers' tasks, which cost nothing per message. */
+  /** Like `RunSignal.onAbort`, but with the workers' tasks, which cost nothing per message. */
   interrupt(): void {
     this.#aborters = this.#deps.handlers.current()
   }
