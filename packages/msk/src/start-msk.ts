@@ -14,12 +14,12 @@ import {
   type ApplicationLogger,
   checkNotWindows,
   createLogger,
+  isLoopback,
   lockDirectory,
   nodeClock,
   systemRandom,
 } from '@klamm/base/node'
 import { levelOf, logWriter } from '@klamm/node/config/application-logger'
-import { isLoopback } from '@klamm/node/config/listeners'
 import { validationError } from '@klamm/node/config/yaml/validation-error'
 import { TemporaryDirectory } from '@klamm/node/directory/temporary-directory'
 import { openKeysFile } from '@klamm/node/iam'

@@ -12,6 +12,10 @@ export function hostNameOf(header: string): string {
     .replace(/^\[(.*)\]$/, '$1')
 }
 
+export function isLoopback(host: string): boolean {
+  return /^(?:localhost|::1)$/i.test(host) || (isIP(host) === 4 && host.startsWith('127.'))
+}
+
 /** Whether the header names `localhost` or an IP address, which no web page can point elsewhere. */
 export function isFixedHost(header: string): boolean {
   const name = hostNameOf(header)
@@ -23,6 +27,6 @@ export function isAllowedHostHeader(
   header: string | undefined,
   localAddress: string | undefined,
 ): boolean {
-  const isLoopback = localAddress === '::1' || /^(::ffff:)?127\./.test(localAddress ?? '')
-  return !isLoopback || header === undefined || isFixedHost(header)
+  const isLocal = localAddress === '::1' || /^(::ffff:)?127\./.test(localAddress ?? '')
+  return !isLocal || header === undefined || isFixedHost(header)
 }

@@ -1,7 +1,7 @@
 // Turns a key or value of any format into JSON text, by its schema id, for tools that show records.
 
+import { messageOf } from '@klamm/base/env'
 import { type CodecOptions, shownJson, type TextCodec } from '@klamm/schemas'
-import { messageOf } from '../serde/apply.ts'
 import { failureMemoryMs, maxCachedSchemas, maxJsonLength } from './limits.ts'
 import { type SchemaRegistry, shared } from './registry.ts'
 import type { LoadedSchema } from './schema-cache.ts'

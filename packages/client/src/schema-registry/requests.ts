@@ -1,12 +1,12 @@
 // Sends a request to the first URL of a registry that is available, and reads its answer.
 
 import { Buffer } from 'node:buffer'
+import { messageOf } from '@klamm/base/env'
 import { exchange, jsonIn, nodeClock, systemCode, systemRandom } from '@klamm/base/node'
 import { abortedError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import { within } from '../network/with-timeout.ts'
 import { checkNonNegativeInteger, positiveMs } from '../option-checks.ts'
-import { messageOf } from '../serde/apply.ts'
 import { SchemaRegistryError } from './errors.ts'
 import { maxMessageLength, maxResponseBytes } from './limits.ts'
 import {

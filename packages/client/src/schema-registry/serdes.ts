@@ -1,9 +1,9 @@
 // The serdes for Avro, Protobuf and JSON Schema. They differ only in the format that they load.
 
+import { messageOf } from '@klamm/base/env'
 import { type Codec, InvalidSchema } from '@klamm/schemas'
 import { invalid } from '../errors.ts'
 import { checkOptions } from '../option-checks.ts'
-import { messageOf } from '../serde/apply.ts'
 import { returningNewBytes } from '../serde/owned.ts'
 import type { Serde, SerdeContext } from '../serde/serde.ts'
 import { SchemaRegistryError } from './errors.ts'

@@ -1,6 +1,7 @@
 // Calls serializers and deserializers, and wraps any error they throw in an error that names the
 // topic and the record field.
 
+import { messageOf } from '@klamm/base/env'
 import { KafkaError } from '../errors.ts'
 import { withoutText } from './json-syntax.ts'
 import type { Deserializer, SerdeContext, Serializer } from './serde.ts'
@@ -51,8 +52,4 @@ function serializationError(
 ): KafkaError {
   const message = `the ${field} of a record in topic ${topic} ${problem}`
   return new KafkaError('ERR_SERIALIZATION', message, { topic, cause })
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

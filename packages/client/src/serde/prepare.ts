@@ -2,11 +2,11 @@
 // undefined if there is nothing to wait for, and otherwise rejects only with ERR_SERIALIZATION,
 // which is `retriable` unless the serde's error says otherwise.
 
+import { messageOf } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
-import { messageOf } from './apply.ts'
 import type { Deserializer, SerdeContext, Serializer } from './serde.ts'
 
 export type Preparing = Promise<unknown> | undefined

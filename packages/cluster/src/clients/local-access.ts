@@ -5,10 +5,9 @@
 // because it always has full access.
 
 import { addressText, type Network, NetworkError } from '@klamm/base/env'
-import { localHostOf, SocketNetwork } from '@klamm/base/node'
+import { isLoopback, localHostOf, SocketNetwork } from '@klamm/base/node'
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
 import type { KafkaOptions, PasswordSasl } from '@klamm/client'
-import { isLoopback } from '@klamm/node/config/listeners'
 import { registryAddress } from '@klamm/node/config/registry-option'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 

@@ -1,5 +1,6 @@
 // How an instance without a disk learns the state of its cluster: it asks, as a client.
 
+import { messageOf } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import type { ClusterHealth } from '@klamm/node/metrics/health'
@@ -37,7 +38,7 @@ export class ClusterWatch implements AsyncDisposable {
       this.hasBeenUsable ||= brokers.length > 0
       return brokers.length === 0 ? new Error('no broker of the cluster is ready') : undefined
     } catch (cause) {
-      const reason = textOf(cause).replaceAll(closedEarly, 'its broker is starting or stopping')
+      const reason = messageOf(cause).replaceAll(closedEarly, 'its broker is starting or stopping')
       return new Error(`cannot reach the cluster: ${reason}`, { cause })
     }
   }
@@ -72,7 +73,7 @@ export class ClusterWatch implements AsyncDisposable {
       this.#admin ??= this.#newAdmin()
       return await readClusterHealth(this.#admin, limit)
     } catch (error) {
-      return { status: 'degraded', reasons: [`its health could not be read: ${textOf(error)}`] }
+      return { status: 'degraded', reasons: [`its health could not be read: ${messageOf(error)}`] }
     }
   }
 }
@@ -81,8 +82,4 @@ export class ClusterWatch implements AsyncDisposable {
 function limitOf(timeoutMs: number): () => { timeoutMs: number } {
   const endMs = nodeClock.monotonicMs() + timeoutMs
   return () => ({ timeoutMs: Math.max(1, Math.floor(endMs - nodeClock.monotonicMs())) })
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -1,10 +1,9 @@
 // Middleware that protects the console from other web pages and enforces read-only mode.
 
-import { hostNameOf } from '@klamm/base/node'
+import { hostNameOf, isLoopback } from '@klamm/base/node'
 import { ApiError } from '@klamm/http/errors'
 import { hostOf } from '@klamm/http/host'
 import type { MiddlewareHandler } from 'hono'
-import { isLoopback } from './options.ts'
 
 const contentSecurityPolicy = [
   "default-src 'none'",

@@ -1,9 +1,10 @@
 // Starts a standalone HTTP server that serves the console.
 
 import { ConfigError } from '@klamm/base/env'
+import { isLoopback } from '@klamm/base/node'
 import { listen } from '@klamm/http/listen'
 import { createConsole } from './console.ts'
-import { type ConsoleOptions, isLoopback, settingsOf } from './options.ts'
+import { type ConsoleOptions, settingsOf } from './options.ts'
 
 /** Options of `startConsole`. */
 export interface ConsoleServerOptions extends ConsoleOptions {

@@ -224,7 +224,3 @@ function loginOf({ broker, cluster, kafka, login }: ConsoleOptions): Settings['l
       'unrestricted access',
   )
 }
-
-export function isLoopback(host: string): boolean {
-  return /^(?:localhost|::1|127(?:\.\d+){3})$/i.test(host)
-}

@@ -2,8 +2,7 @@
 // must be valid. Otherwise any local program is allowed, but requests from web pages are rejected,
 // because a browser can reach loopback addresses too.
 
-import { hostNameOf } from '@klamm/base/node'
-import { isLoopback } from '@klamm/node/config/listeners'
+import { hostNameOf, isLoopback } from '@klamm/base/node'
 import { type AccessKeys, readSignature, type SignedRequest, verifyRequest } from '@klamm/node/iam'
 import { ApiError, badRequest, quoted } from '../errors.ts'
 

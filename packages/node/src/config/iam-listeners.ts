@@ -1,6 +1,7 @@
 // Reads a listener's `sasl.iam.*` configs, and rejects unsafe combinations of them.
 
 import { ConfigError } from '@klamm/base/env'
+import { isLoopback } from '@klamm/base/node'
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
 
 /** Without a keys file, any access key is accepted. */
@@ -34,11 +35,7 @@ export function mechanismsOf({ name, protocol }: ListenerPlan, config: Config): 
 }
 
 /** Throws ConfigError. */
-export function checkIamSettings(
-  plans: readonly ListenerPlan[],
-  config: Config,
-  isLoopback: (host: string) => boolean,
-): void {
+export function checkIamSettings(plans: readonly ListenerPlan[], config: Config): void {
   const enabled = plans.filter(plan => iamSettingsOf(plan, config) !== undefined)
   if (enabled.length === 0 && plans.some(plan => hasKeys(plan, config))) {
     throw new ConfigError(

@@ -1,9 +1,8 @@
 // Derives the brokers' listeners from Kafka's configs. To prevent accidental exposure, a listener
 // without authentication on a non-loopback address must be allowed explicitly.
 
-import { isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
-import { isWildcard } from '@klamm/base/node'
+import { isLoopback, isWildcard } from '@klamm/base/node'
 import { type ListenerPlan, listenerValue, planListeners } from '@klamm/broker/config'
 import { checkIamSettings, mechanismsOf } from './iam-listeners.ts'
 
@@ -31,7 +30,7 @@ export function checkedListeners(
         '(--allow-unauthenticated)',
     )
   }
-  checkIamSettings(plans, config, isLoopback)
+  checkIamSettings(plans, config)
   return plans
 }
 
@@ -52,10 +51,6 @@ export function cleartextMechanisms(
   if (plan.protocol !== 'SASL_PLAINTEXT' || isLoopback(plan.host)) return []
   const enabled = mechanismsOf(plan, config)
   return ['PLAIN', 'OAUTHBEARER', 'AWS_MSK_IAM'].filter(mechanism => enabled.includes(mechanism))
-}
-
-export function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
 }
 
 /** The listeners of another broker on the same host: fixed ports are increased by `by`. */

@@ -1,10 +1,10 @@
 // The `schemaRegistry` option: where the registry listens, and how it is secured.
 
 import { ConfigError, hostProblem } from '@klamm/base/env'
-import { isWildcard, localHostOf } from '@klamm/base/node'
+import { isLoopback, isWildcard, localHostOf } from '@klamm/base/node'
 import type { ListenerPlan } from '@klamm/broker/config'
 import { z } from 'zod'
-import { authenticates, isLoopback } from './listeners.ts'
+import { authenticates } from './listeners.ts'
 
 /** Where the schema registry listens. */
 export interface SchemaRegistryOptions {

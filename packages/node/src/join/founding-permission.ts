@@ -4,7 +4,7 @@
 
 import { isIP } from 'node:net'
 import { addressText, type Clock, ConfigError } from '@klamm/base/env'
-import { isLoopback } from '../config/listeners.ts'
+import { isLoopback } from '@klamm/base/node'
 import type { TcpAddress } from '../peers/guest.ts'
 import { doubtOf, type Sighting } from './core/formation.ts'
 

@@ -1,11 +1,10 @@
 // Puts the schema registry of a real broker together: its worker thread and its HTTP server.
 
 import type { Logger } from '@klamm/base/env'
-import { listenHttp, nodeClock } from '@klamm/base/node'
+import { isLoopback, listenHttp, nodeClock } from '@klamm/base/node'
 import type { BrokerOptions, ListenerOptions } from '@klamm/broker'
 import type { ListenerPlan, MemoryBudget } from '@klamm/broker/config'
 import { SchemaThread, schemaRegistry } from '@klamm/broker/schema-registry'
-import { isLoopback } from '../config/listeners.ts'
 import { type RegistryPlan, registryAddress } from '../config/registry-option.ts'
 import { Logins } from './logins.ts'
 import { RestHandler } from './rest-handler.ts'

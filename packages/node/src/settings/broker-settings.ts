@@ -2,12 +2,12 @@
 // `startBroker`, validates them and fills in the defaults.
 
 import { addressText, ConfigError, checkOptions } from '@klamm/base/env'
-import type { LogLevel } from '@klamm/base/node'
+import { isLoopback, type LogLevel } from '@klamm/base/node'
 import { type ListenerPlan, type Tuning, tuningOf } from '@klamm/broker/config'
 import type { BackupOptions } from '../config/backup-option.ts'
 import { hostDefaults, replicationDefaults, serviceDefaults } from '../config/config-defaults.ts'
 import { checkedConfig } from '../config/config-names.ts'
-import { authenticates, checkedListeners, isLoopback } from '../config/listeners.ts'
+import { authenticates, checkedListeners } from '../config/listeners.ts'
 import type { PlatformMarks } from '../config/platform-marks.ts'
 import { defaultRegistryPort, planRegistry, type RegistryPlan } from '../config/registry-option.ts'
 import { validationError } from '../config/yaml/validation-error.ts'

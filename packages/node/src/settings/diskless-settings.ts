@@ -1,8 +1,7 @@
 // The settings of an instance without a disk: `join`, and no data directory.
 
 import { ConfigError } from '@klamm/base/env'
-import type { LogLevel } from '@klamm/base/node'
-import { isLoopback } from '../config/listeners.ts'
+import { isLoopback, type LogLevel } from '@klamm/base/node'
 import { validationError } from '../config/yaml/validation-error.ts'
 import { brokerFileSchema, brokerSchema, type TcpAddress } from './broker-schema.ts'
 import { checkMetricsAccess, credentialsOf, type PeerCredentials } from './broker-settings.ts'

@@ -2,8 +2,7 @@
 
 import { isIP } from 'node:net'
 import { ConfigError } from '@klamm/base/env'
-import { isWildcard } from '@klamm/base/node'
-import { isLoopback } from '../config/listeners.ts'
+import { isLoopback, isWildcard } from '@klamm/base/node'
 import type { BrokerValues, TcpAddress } from './broker-schema.ts'
 
 export interface PeerAddresses {
