@@ -28,7 +28,7 @@ test(
       'lingerMs is not an option of producer.sendBatch; pass it to kafka.producer': () =>
         producer.sendBatch(any({ topicMessages: [record], lingerMs: 1 })),
       'header is not an option of a message; did you mean headers?': () =>
-        producer.send({ topic: 't', messages: [any({ value: 'v', header: {} })] }),
+        producer.send({ topic: 't', messages: [{ value: 'v' }, any({ value: 'v', header: {} })] }),
       'retries is not an option of retry of new Kafka; the options are initialMs, maxMs':
         async () => new Kafka({ brokers: 'unused', retry: any({ retries: 1 }) }),
     }

@@ -53,7 +53,6 @@ const maxRequestBytes = 1024 * 1024
 const checks = {
   record: new RepeatedCheck('producer.send'),
   options: new RepeatedCheck('producer.send', 1),
-  message: new RepeatedCheck('a message'),
 }
 
 /**
@@ -313,9 +312,6 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     isOnlyCall: boolean,
     calledAtMs?: number,
   ): SendCall {
-    // The others come from the same code, and checking each would slow down large sends.
-    const problem = checks.message.unknownOptionOf(messages?.[0])
-    if (problem !== undefined) throw invalid(problem)
     const { clock } = this.#core.env
     return this.#calls.make(topic, messages, settings, {
       nowMs: calledAtMs ?? clock.monotonicMs(),

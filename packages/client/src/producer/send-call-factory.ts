@@ -1,6 +1,7 @@
 // Validates and serializes the messages of a `send` into a `SendCall`, before any of them is sent.
 
 import { Buffer } from 'node:buffer'
+import { RepeatedCheck } from '@klamm/base/options'
 import { KafkaError } from '../errors.ts'
 import type { SerdeContext, Serializer } from '../serde/serde.ts'
 import { isSerialized, type ProducerMessage, type SendSettings } from './messages.ts'
@@ -23,6 +24,8 @@ interface Field<T> {
   readonly context: SerdeContext
   readonly onBorrowed: (bytes: Uint8Array, isScratch: boolean) => Uint8Array
 }
+
+const messageCheck = new RepeatedCheck('a message')
 
 export class SendCallFactory<K, V> {
   readonly #serializers: Pick<ProducerOptions<K, V>, 'key' | 'value'>
@@ -99,6 +102,8 @@ export class SendCallFactory<K, V> {
     if (typeof message !== 'object' || message === null) {
       throw invalid(`a message for ${topic} must be an object`, topic)
     }
+    const unknown = messageCheck.unknownOptionOf(message)
+    if (unknown !== undefined) throw invalid(unknown, topic)
     const { partition, timestamp } = message
     // Treating a forgotten value as null would delete the key from a compacted topic.
     if (message.value === undefined) {

@@ -1,6 +1,15 @@
 // Writes a value in Avro's binary encoding.
 
-import { entriesOf, fieldOf, hasFields, isBytes, isDate, kindOf, Position } from '../values.ts'
+import {
+  entriesOf,
+  fieldOf,
+  hasFields,
+  isBytes,
+  isDate,
+  kindOf,
+  Position,
+  shown,
+} from '../values.ts'
 import { defaultOf } from './defaults.ts'
 import { type AvroType, branchName, described, type RecordType, type UnionType } from './types.ts'
 import { layoutOf, shapeOf } from './unions.ts'
@@ -12,6 +21,8 @@ const fromMs = new Map<unknown, (ms: number) => number | bigint>([
   ['timestamp-micros', ms => BigInt(ms) * 1000n],
   ['timestamp-nanos', ms => BigInt(ms) * 1_000_000n],
 ])
+
+const fieldNames = new WeakMap<RecordType, ReadonlySet<string>>()
 
 export function encodeAvro(type: AvroType, value: unknown): Uint8Array {
   const encoder = new Encoder()
@@ -99,9 +110,14 @@ class Encoder {
     return this.#long(0)
   }
 
-  #record({ fields }: RecordType, value: unknown): boolean {
+  #record(type: RecordType, value: unknown): boolean {
     if (!hasFields(value)) return false
-    for (const field of fields) {
+    const names = fieldNames.get(type) ?? new Set(type.fields.map(({ name }) => name))
+    fieldNames.set(type, names)
+    // A misspelled field would be lost without an error, and its default written.
+    const stranger = Object.keys(value).find(key => !names.has(key) && value[key] !== undefined)
+    if (stranger !== undefined) throw this.#at.error(`${type.name} has no field ${shown(stranger)}`)
+    for (const field of type.fields) {
       const given = fieldOf(value, field.name)
       this.#member(field.name, field.type, given === undefined ? defaultOf(field) : given)
     }

@@ -142,6 +142,12 @@ describe('the codec', () => {
     expect(() => read(withField('string'))).toThrow(/field a: it was written as int/)
   })
 
+  test('a misspelled field does not become its default', () => {
+    const { encode } = codec(record({ name: 'note', type: 'string', default: '' }))
+    expect(() => encode({ notes: 'fragile' })).toThrow('shop.Order has no field "notes"')
+    expect(encode({ note: 'a', notes: undefined })).toEqual(encode({ note: 'a' }))
+  })
+
   test('an encode error names the field', () => {
     const { encode } = codec(withField({ type: 'array', items: ['null', 'long'] }))
     expect(() => encode({ a: [1, 2 ** 60] })).toThrow(
