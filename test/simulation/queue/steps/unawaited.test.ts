@@ -1,6 +1,7 @@
 // A job waits for the steps that its handler has not awaited, and their failure fails the attempt.
 
 import type { Steps } from '@klamm/client'
+import pLimit from 'p-limit'
 import { expect, test } from 'vitest'
 import { withBuilds } from '../builds.ts'
 
@@ -109,6 +110,38 @@ test('a job completes without the loser of a race, a step with a catch and a wai
     })
     await add()
     expect((await job())?.state).toBe('completed')
+  }))
+
+const limited: Record<string, (tries: Promise<unknown>[]) => Promise<unknown>> = {
+  'a caught Promise.all': tries => Promise.all(tries).catch(() => {}),
+  'a Promise.any': tries => Promise.any(tries),
+}
+
+test.for(Object.entries(limited))("%s leaves the rest of a job's own limiter behind", ([, join]) =>
+  withBuilds({}, async ({ deploy, add, job, clock }) => {
+    await deploy(async step => {
+      const limit = pLimit(2)
+      const ask = async (ms: number): Promise<void> => {
+        await clock.sleep(ms)
+        if (ms !== 200) throw new Error('no answer')
+      }
+      await join([100, 200, 300, 400].map(ms => limit(() => step.run(`ask ${ms}`, () => ask(ms)))))
+    })
+    await add()
+    expect(await job()).toMatchObject({ state: 'completed' })
+  }),
+)
+
+test('a job completes without a step that enters a race which another has already won', () =>
+  withBuilds({}, async ({ deploy, add, job, clock }) => {
+    const poll = () => clock.sleep(500).then(() => Promise.reject(new Error('gone')))
+    await deploy(async step => {
+      const exported = step.run('export', () => 1)
+      await step.sleep('pause', 100)
+      await Promise.race([exported, step.run('poll', poll)])
+    })
+    await add()
+    expect(await job()).toMatchObject({ state: 'completed' })
   }))
 
 const handled: Record<string, Mistake> = {

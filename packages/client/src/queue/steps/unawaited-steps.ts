@@ -21,7 +21,7 @@ export class UnawaitedSteps {
   #hasReturned = false
   /** A wait has ended beside another step, so it may win later races at once. */
   #hasDeadline = false
-  /** The loser of a race may begin only now, because it was queued in a limiter. */
+  /** The loser of a race may begin only now, from the queue of a limiter, known or not. */
   #hasQueued = false
 
   /** The steps that can only have lost a race against something else than a step. */
@@ -37,6 +37,8 @@ export class UnawaitedSteps {
   handled(call: StepCall, isCatch: boolean): void {
     this.#older.delete(call)
     if (isCatch) this.#fresh.delete(call)
+    // A step that has ended wins a race at once.
+    else if (call.isSettled) this.#fresh.clear()
     else if (this.#fresh.has(call)) this.#fresh.set(call, true)
   }
 
@@ -44,7 +46,7 @@ export class UnawaitedSteps {
   ended({ kind }: StepCall, { machine, slots }: Run): void {
     if (this.#hasReturned) return
     this.#hasDeadline ||= (kind === 'sleep' || kind === 'event') && machine.hasOpenCalls
-    this.#hasQueued = slots?.hasQueued === true
+    this.#hasQueued = slots?.hasQueued || machine.hasOpenCalls
     this.#fresh.clear()
     this.#older.clear()
   }
