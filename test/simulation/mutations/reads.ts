@@ -4,6 +4,7 @@ import { concatBytes } from '@klamm/base'
 import { ReadPlan } from '../../../packages/broker/src/fetch/core/read-plan.ts'
 import { ReadPass } from '../../../packages/broker/src/fetch/read-pass.ts'
 import { BatchLoader } from '../../../packages/broker/src/storage/segments/batch-loader.ts'
+import { LoadQueue } from '../../../packages/broker/src/storage/segments/load-queue.ts'
 import { TurnAllowance } from '../../../packages/broker/src/storage/segments/read-allowance.ts'
 import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
 import { drainBacklogs } from '../reads/backlogs.ts'
@@ -23,7 +24,7 @@ export const readMutations: readonly Mutation[] = [
     name: 'sto-reads-on-the-loop',
     what: 'old batches are read on the event loop',
     hunt: huntIn(replayAll),
-    apply: () => getter(BatchLoader.prototype, 'isOn', () => () => false),
+    apply: () => getter(LoadQueue.prototype, 'isOn', () => () => false),
   },
   {
     name: 'sto-lookups-without-limit',
@@ -44,7 +45,7 @@ export const readMutations: readonly Mutation[] = [
             const { chunks } = this.read(header.baseOffset, 0, header.lastOffset + 1, true)
             return { header, bytes: concatBytes(chunks) }
           })
-          await this.load(from, 1e6, to)
+          await this.loader.load(from, 1e6, to)
           const present = [...this.batches(from, to)]
           const offsets = new Set(present.map(({ baseOffset }) => baseOffset))
           const kept = stored.filter(({ header }) => offsets.has(header.baseOffset))
@@ -67,7 +68,7 @@ export const readMutations: readonly Mutation[] = [
         withoutLookAhead(),
         method(ReadPass.prototype, 'advance', original => {
           return function () {
-            return original.call(this, undefined)
+            return original.call(this, false)
           }
         }),
       ),

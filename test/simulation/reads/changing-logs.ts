@@ -23,7 +23,7 @@ const keyOf = ({ baseOffset, crc }: BatchInfo): string => `${baseOffset} ${crc}`
 /** Reads as pushes and share fetches do: it first asks how much needs no wait. */
 function readLoaded(log: PartitionLog, request: ReadRequest, onLoad: () => void) {
   const { fromOffset, maxBytes } = request
-  const { endOffset, isWhole } = log.loaded(request, onLoad)
+  const { endOffset, isWhole } = log.loader.loaded(request, onLoad)
   const mustWait = !isWhole && endOffset <= fromOffset
   return { ...log.read(fromOffset, maxBytes, endOffset, true), mustWait }
 }

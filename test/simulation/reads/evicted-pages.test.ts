@@ -25,7 +25,7 @@ test('a reader proceeds although its index page is evicted after every load', as
       // A job table looks ahead in the index like this, before each read.
       expect([...log.batches(0, 200)]).toHaveLength(200)
       const { promise, resolve } = Promise.withResolvers<void>()
-      if (log.loaded(request, resolve).isWhole) break
+      if (log.loader.loaded(request, resolve).isWhole) break
       await promise
     }
     await store.close()
@@ -48,7 +48,7 @@ test('a load ends with a stored value, so that no read crosses its end', async (
       if (baseOffset % 20 === 19) await log.whenDurable(log.logEndOffset)
     }
     const request = { fromOffset: 0, maxBytes: 30_500, endOffset: 400, atLeastOne: true }
-    log.loadAhead(request)
+    log.loader.loadAhead(request)
     await new Promise<void>(resolve => clock.setTimer(100, resolve))
     const counts = [store.readCounts.count, store.readCounts.bytes]
     await store.close()
@@ -73,7 +73,7 @@ test.each([2_500, 1e6])('evicted loads shrink below a large second value: %i', a
     let waits = 0
     for (; waits < 10; waits++) {
       const { promise, resolve } = Promise.withResolvers<void>()
-      if (log.loaded(request, resolve).endOffset > 0) break
+      if (log.loader.loaded(request, resolve).endOffset > 0) break
       await promise
     }
     await store.close()
@@ -99,7 +99,7 @@ test('a load ends although no file descriptor is free to touch what it has loade
       refusals++
       throw new StorageError('busy', 'a test says so')
     })
-    await log.load(0, 2_000, 1)
+    await log.loader.load(0, 2_000, 1)
     await store.close()
     return refusals
   }

@@ -102,7 +102,7 @@ export class PinnedLog implements LogPin {
     const all = { chunks: [] as Uint8Array[], infos: [] as BatchInfo[], nextOffset: offset }
     for (let leftBytes = maxBytes, isDone = false; !isDone; ) {
       const from = all.nextOffset
-      const bytes = await log.load(from, leftBytes, endOffset)
+      const bytes = await log.loader.load(from, leftBytes, endOffset)
       this.check(offset)
       const found = this.partition.read(
         from,

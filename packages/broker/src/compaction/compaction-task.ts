@@ -191,7 +191,7 @@ export class CompactionTask implements AsyncDisposable {
       )
     const keys = new SharedArrayBuffer(KeyOffsets.bytesFor(recordCount))
     for (let offset = dirtyOffset; offset < endOffset; ) {
-      const maxBytes = await log.load(offset, pieceBytes, endOffset)
+      const maxBytes = await log.loader.load(offset, pieceBytes, endOffset)
       using owner = new BufferOwner()
       const piece = read(offset, maxBytes, owner)
       if (piece === undefined) return false
@@ -205,7 +205,7 @@ export class CompactionTask implements AsyncDisposable {
     if (lastHeaders === undefined) return false
     const withBatches = new Set<number>()
     for (let offset = log.logStartOffset; offset < endOffset; ) {
-      const maxBytes = await log.load(offset, pieceBytes, endOffset)
+      const maxBytes = await log.loader.load(offset, pieceBytes, endOffset)
       using owner = new BufferOwner()
       const piece = read(offset, maxBytes, owner)
       if (piece === undefined) return false

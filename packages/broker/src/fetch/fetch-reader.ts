@@ -7,7 +7,7 @@ import type { FetchPartition } from './core/fetch-session.ts'
 import { defaultWaitMs, grantedWaitMs } from './core/fetch-wait.ts'
 import type { Isolation } from './core/read-plan.ts'
 import type { FetchedData, FetchReaderOptions, FollowerId } from './fetch-types.ts'
-import { type PartitionRead, ReadPass } from './read-pass.ts'
+import { type PartitionRead, type Pause, ReadPass } from './read-pass.ts'
 
 /**
  * A consumer waits for the disk as in Kafka, even beyond `maxWaitMs`. Once it has records, it stops
@@ -41,33 +41,34 @@ export class FetchReader {
 
   /** Reads the partitions, and resolves with one result for each, in order. */
   async answer(): Promise<readonly FetchedData[]> {
-    const { clock, signal, memory, confirmNotFenced } = this.#options
+    const { clock, signal, memory, follower, confirmNotFenced } = this.#options
     const deadlineMs = clock.monotonicMs() + this.#maxWaitMs()
     using owner = new BufferOwner()
-    let isCertain: boolean | undefined
+    // A follower sends the leader epoch, and so detects a stale leader itself.
+    let mustConfirm = follower === undefined
+    let mayBeStale = false
     for (;;) {
-      const pass = new ReadPass(this.#options, this.#partitionReads, owner)
-      const startMs = clock.monotonicMs()
+      const pass = new ReadPass(this.#options, this.#partitionReads, owner, this.#onLoad)
+      const untilMs = clock.monotonicMs() + diskWaitMs
       let hasPaused = false
-      for (let step = this.#advance(pass, 0); step !== 'done'; ) {
+      for (let step = this.#advance(pass, untilMs); step !== 'done'; ) {
         hasPaused = true
         const { readBytes } = pass
         memory?.changed(readBytes)
-        await this.#pause(step, readBytes === 0 ? undefined : startMs + diskWaitMs)
+        await this.#pause(step, readBytes === 0 ? undefined : untilMs)
         // Only now, or the fetches that one load wakes would all find each other's memory free.
         memory?.changed(-readBytes)
-        step = this.#advance(pass, clock.monotonicMs() - startMs)
+        step = this.#advance(pass, untilMs)
       }
       const { data } = pass
       const remainingMs = deadlineMs - clock.monotonicMs()
       const goesOn = !pass.isSatisfied && remainingMs > 0 && !this.#isReleased && !signal.aborted
-      if (!goesOn) {
-        if (isCertain === true || !this.#needsLeaderConfirmation(data)) return this.#respond(data)
-        if (isCertain === false) return this.#respond(data.map(withoutStaleError))
+      if (!goesOn && !(mustConfirm && data.some(isOutOfRange))) {
+        return this.#respond(mayBeStale ? data.map(withoutStaleError) : data)
       }
-      // A fetch that waits for new records holds none in memory.
+      // A fetch that waits holds no records in memory.
       owner[Symbol.dispose]()
-      if (!goesOn) isCertain = await confirmNotFenced(signal)
+      if (!goesOn) [mustConfirm, mayBeStale] = [false, !(await confirmNotFenced(signal))]
       else if (!hasPaused || !data.some(isOutdated)) {
         await this.#waitForUpdate(Math.min(remainingMs, pass.throttleWaitMs))
       }
@@ -84,18 +85,16 @@ export class FetchReader {
   }
 
   /** A follower's new records never wait for its old ones. */
-  #advance(pass: ReadPass, elapsedMs: number): ReturnType<ReadPass['advance']> {
-    const { follower, signal } = this.#options
+  #advance(pass: ReadPass, untilMs: number): Pause | 'done' {
+    const { clock, follower, signal } = this.#options
     this.#addWoken()
-    const hasTime = pass.readBytes === 0 || elapsedMs < diskWaitMs
-    return pass.advance(
-      follower === undefined && hasTime && !signal.aborted ? this.#onLoad : undefined,
-    )
+    const hasTime = pass.readBytes === 0 || clock.monotonicMs() < untilMs
+    return pass.advance(follower === undefined && hasTime && !signal.aborted)
   }
 
   readonly #onLoad = (): void => this.#endPause?.()
 
-  #pause(reason: 'turn' | 'disk', untilMs = Number.POSITIVE_INFINITY): Promise<void> {
+  #pause(reason: Pause, untilMs = Number.POSITIVE_INFINITY): Promise<void> {
     const { clock } = this.#options
     if (reason === 'turn') return new Promise(resolve => void clock.setTimer(0, resolve))
     return this.#wait(Math.max(1, untilMs - clock.monotonicMs()), done => {
@@ -120,14 +119,6 @@ export class FetchReader {
       const leave = listen(done)
       signal.addEventListener('abort', done)
     })
-  }
-
-  /**
-   * Whether this broker must confirm its leadership before returning OFFSET_OUT_OF_RANGE. Only
-   * consumers need this: followers send the leader epoch and detect a stale leader themselves.
-   */
-  #needsLeaderConfirmation(data: readonly FetchedData[]): boolean {
-    return this.#options.follower === undefined && data.some(isOutOfRange)
   }
 
   #respond(data: readonly FetchedData[]): readonly FetchedData[] {

@@ -20,12 +20,16 @@ import { withoutStoreBatches } from './store-batches.ts'
 type Batches = Pick<CachedRead, 'chunks' | 'sizeBytes'>
 
 /** What the turns so far have read of a partition. */
-interface Begun extends CachedRead {
+interface Begun extends Batches {
+  readonly nextOffset: number
   readonly truncationCount: number
   /** Found in the same turn as their records, because compaction may remove both in a pause. */
   readonly aborted: readonly AbortedTransaction[]
   readonly listed: Set<number> | undefined
 }
+
+/** Why a pass has paused: it has used its turn, or a partition needs the disk. */
+export type Pause = 'turn' | 'disk'
 
 export interface PartitionRead {
   readonly request: FetchPartition
@@ -48,6 +52,7 @@ export class ReadPass {
   readonly #options: FetchReaderOptions
   readonly #reads: readonly PartitionRead[]
   readonly #owner: BufferOwner
+  readonly #onLoad: () => void
   readonly #plan: ReadPlan
   #hasMemory = true
   /** Whether a result has an error, or other news for the client. */
@@ -58,10 +63,16 @@ export class ReadPass {
   #begun: Begun | undefined
 
   /** `reads` may grow while the pass is paused. */
-  constructor(options: FetchReaderOptions, reads: readonly PartitionRead[], owner: BufferOwner) {
+  constructor(
+    options: FetchReaderOptions,
+    reads: readonly PartitionRead[],
+    owner: BufferOwner,
+    onLoad: () => void,
+  ) {
     this.#options = options
     this.#reads = reads
     this.#owner = owner
+    this.#onLoad = onLoad
     this.#plan = new ReadPlan(options.limits)
   }
 
@@ -75,11 +86,10 @@ export class ReadPass {
   }
 
   /**
-   * Reads until the pass is `done`, has used its `turn`, or needs the `disk`. Then `onLoad` is
-   * called when it can go on. Without `onLoad`, a partition that needs the disk stays empty, and
-   * its load wakes the partition's subscribers.
+   * Reads until the pass is done or must pause. After `disk`, `onLoad` is called when it can go on.
+   * Unless it `mayWait`, such a partition stays empty, and its load wakes its subscribers.
    */
-  advance(onLoad: (() => void) | undefined): 'done' | 'turn' | 'disk' {
+  advance(mayWait: boolean): Pause | 'done' {
     const { memory } = this.#options
     const availableBytes = memory === undefined ? Number.POSITIVE_INFINITY : memory.availableBytes
     this.#hasMemory = availableBytes !== undefined
@@ -88,7 +98,7 @@ export class ReadPass {
     while (this.data.length < this.#reads.length) {
       if (this.#turnBytes >= turnBytes) return 'turn'
       const reading = this.#reads[this.data.length] as PartitionRead
-      const fetched = this.#read(reading, this.#hasNews ? undefined : onLoad)
+      const fetched = this.#read(reading, mayWait && !this.#hasNews)
       if (typeof fetched === 'string') return fetched
       this.#begun = undefined
       const { error, divergingEpoch, preferredReadReplica } = fetched
@@ -100,10 +110,7 @@ export class ReadPass {
     return 'done'
   }
 
-  #read(
-    { request, located, verdict }: PartitionRead,
-    onLoad: (() => void) | undefined,
-  ): FetchedData | 'turn' | 'disk' {
+  #read({ request, located, verdict }: PartitionRead, mayWait: boolean): FetchedData | Pause {
     const { partition } = located
     const refusal = this.#refusal(request, located)
     // A refusal reveals nothing about the partition, not even that it is on another broker.
@@ -124,58 +131,59 @@ export class ReadPass {
     if (step.kind === 'nothing' || !this.#hasMemory || this.#isThrottled(partition)) {
       return found(located, partition)
     }
-    const { fromOffset } = step
-    if (fromOffset < log.logStartOffset) return this.#readRemote(step, located, partition)
+    if (step.fromOffset < log.logStartOffset) return this.#readRemote(step, located, partition)
+    return this.#readLocal(step, located, partition, mayWait)
+  }
+
+  /** Goes on with the read that an earlier turn has begun, or begins one. */
+  #readLocal(
+    step: ReadRequest,
+    located: Located,
+    partition: Partition,
+    mayWait: boolean,
+  ): FetchedData | Pause {
+    const { log } = partition
     // A pass that does not wait would otherwise start loads for all its partitions.
     const isBeyondLoads = this.#loadedEnd > 0 && this.data.length >= this.#loadedEnd
-    if (isBeyondLoads && !this.#begun && !onLoad && !partition.log.isInMemory(fromOffset)) {
+    if (isBeyondLoads && !this.#begun && !mayWait && !log.loader.isInMemory(step.fromOffset)) {
       this.#plan.read(0, true)
       return found(located, partition)
     }
-    if (this.#begun?.truncationCount !== partition.log.truncationCount) this.#begun = undefined
-    const takenBytes = this.#begun?.sizeBytes ?? 0
-    const result = this.#readOn(partition, step, onLoad)
-    if (result === undefined) return emptyResult(located, 'KAFKA_STORAGE_ERROR')
-    if (result.stop === 'disk') this.#lookAhead()
+    if (this.#begun?.truncationCount !== log.truncationCount) this.#begun = undefined
+    const { nextOffset: fromOffset = step.fromOffset, sizeBytes: takenBytes = 0 } =
+      this.#begun ?? {}
+    // A spread would be slow here; see docs/internals/design/runtime.md#hot-paths.
+    const { maxBytes, endOffset } = step
+    const rest = this.#begun && { fromOffset, maxBytes, endOffset, takenBytes, atLeastOne: false }
+    const read = partition.readCached(rest ?? step, this.#owner, mayWait ? this.#onLoad : undefined)
+    if (read === undefined) return emptyResult(located, 'KAFKA_STORAGE_ERROR')
+    if (read.sizeBytes > 0) this.#add(read, fromOffset, partition)
+    if (read.stop === 'disk') this.#lookAhead()
     // `onLoad` is registered only by a read that has returned nothing.
-    if (result.stop === 'disk' && onLoad) return result.sizeBytes === takenBytes ? 'disk' : 'turn'
-    if (result.stop === 'cost') return 'turn'
-    const mayGoOn = result.costBytes === 0 || partition.log.allowance.mayRead(true)
-    this.#turnBytes += mayGoOn ? result.costBytes : turnBytes
-    const taken = this.#take(step, partition, result, result.stop !== 'end')
+    if (read.stop === 'disk' && mayWait) return read.sizeBytes === 0 ? 'disk' : 'turn'
+    if (read.stop === 'cost') return 'turn'
+    const mayGoOn = read.costBytes === 0 || log.allowance.mayRead(true)
+    this.#turnBytes += mayGoOn ? read.costBytes : turnBytes
+    const taken = this.#take(step, partition, this.#begun ?? read, read.stop !== 'end')
     const { follower, throttle } = this.#options
     if (follower !== undefined) throttle.recordBytes(partition, follower.replicaId, taken.sizeBytes)
     this.#recordHighWatermarkSent(partition)
     return found(located, partition, taken, taken.sizeBytes > 0 ? this.#begun?.aborted : undefined)
   }
 
-  /** Goes on with the read that an earlier turn has begun, or begins one. */
-  #readOn(
-    partition: Partition,
-    step: ReadRequest,
-    onLoad: (() => void) | undefined,
-  ): CachedRead | undefined {
-    const [begun, { log }] = [this.#begun, partition]
-    const { nextOffset: fromOffset = step.fromOffset, sizeBytes: takenBytes = 0 } = begun ?? {}
-    // A spread would be slow here; see docs/internals/design/runtime.md#hot-paths.
-    const { maxBytes, endOffset } = step
-    const rest = begun ? { fromOffset, maxBytes, endOffset, takenBytes, atLeastOne: false } : step
-    const read = partition.readCached(rest, this.#owner, onLoad)
-    if (read === undefined || (read.sizeBytes === 0 && begun === undefined)) return read
+  #add({ chunks, sizeBytes, nextOffset }: CachedRead, from: number, { log }: Partition): void {
+    const begun = this.#begun
     const isCommitted = this.#options.limits.isolation === 'readCommitted'
     const listed = begun?.listed ?? (isCommitted ? new Set() : undefined)
-    const aborted = listed ? log.abortedIn(fromOffset, read.nextOffset, listed) : none
+    const aborted = listed ? log.abortedIn(from, nextOffset, listed) : none
     this.#begun = {
-      nextOffset: read.nextOffset,
-      stop: read.stop,
-      costBytes: read.costBytes,
-      chunks: begun ? [...begun.chunks, ...read.chunks] : read.chunks,
-      sizeBytes: takenBytes + read.sizeBytes,
+      nextOffset,
+      chunks: begun?.chunks.concat(chunks) ?? chunks,
+      sizeBytes: (begun?.sizeBytes ?? 0) + sizeBytes,
       truncationCount: log.truncationCount,
-      aborted: begun ? [...begun.aborted, ...aborted] : aborted,
+      aborted: begun?.aborted.concat(aborted) ?? aborted,
       listed,
     }
-    return this.#begun
   }
 
   /** After a miss, has the following partitions loaded too, so that the disk gets them together. */
@@ -192,7 +200,7 @@ export class ReadPass {
       const step = plan.next(request, log)
       if (step.kind !== 'read' || step.fromOffset < log.logStartOffset) continue
       if (this.#refusal(request, located) !== undefined || this.#isThrottled(partition)) continue
-      plan.read(partition.log.loadAhead(step))
+      plan.read(partition.log.loader.loadAhead(step))
     }
   }
 
@@ -215,12 +223,8 @@ export class ReadPass {
     // The records may not be in memory for long, so the response does not wait for more.
     const taken = this.#take(step, partition, read, true)
     const isCommitted = this.#options.limits.isolation === 'readCommitted'
-    return found(
-      located,
-      partition,
-      taken,
-      isCommitted ? abortedTransactionsOf(read.batches) : none,
-    )
+    const aborted = isCommitted ? abortedTransactionsOf(read.batches) : none
+    return found(located, partition, taken, aborted)
   }
 
   /** Counts a read against the request's limits, and returns the batches that the client gets. */
@@ -285,16 +289,13 @@ export class ReadPass {
     return preferred
   }
 
-  /**
-   * Whether the follower needs a newer high watermark. If so, the response is sent immediately to
-   * deliver it.
-   */
+  /** Whether the follower needs a newer high watermark, which is then sent at once. */
   #owesHighWatermark(partition: Partition | undefined): boolean {
     const { follower } = this.#options
-    if (follower === undefined || partition?.leader === undefined) return false
-    const owes = partition.leader.followerLacksHighWatermark(follower.replicaId)
-    if (owes) this.#recordHighWatermarkSent(partition)
-    return owes
+    if (!follower || !partition?.leader?.followerLacksHighWatermark(follower.replicaId))
+      return false
+    this.#recordHighWatermarkSent(partition)
+    return true
   }
 
   #recordHighWatermarkSent(partition: Partition): void {

@@ -244,7 +244,7 @@ export class TimestampLookup {
     const [work, budget] = [this.#work, this.#budget]
     if (this.#maxTimestampOf(batch) < timestamp) return undefined
     if (block === undefined)
-      await this.#partition.log.load(batch.baseOffset, 1, batch.lastOffset + 1)
+      await this.#partition.log.loader.load(batch.baseOffset, 1, batch.lastOffset + 1)
     while (!work.mayRunInline) await this.#yield()
     const makeTask = () =>
       block ? this.#remoteTaskFor(batch, timestamp, block) : this.#taskFor(batch, timestamp)

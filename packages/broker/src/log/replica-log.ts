@@ -9,7 +9,7 @@ import { type BatchHeader, isControlBatch, RecordsError, readMarker } from '@kla
 import type {
   BatchInfo,
   CachedRead,
-  Loaded,
+  LogLoader,
   PartitionLog,
   ReadAllowance,
   ReadRequest,
@@ -204,22 +204,8 @@ export class ReplicaLog {
     return this.#log.readCached(request, owner, onLoad)
   }
 
-  loadAhead(request: ReadRequest): number {
-    return this.#log.loadAhead(request)
-  }
-
-  isInMemory(offset: number): boolean {
-    return this.#log.isInMemory(offset)
-  }
-
-  /** How much of a read would not wait; see `PartitionLog`. */
-  loaded(request: ReadRequest, onLoad: () => void): Loaded {
-    return this.#log.loaded(request, onLoad)
-  }
-
-  /** Prepares a read. The log may change meanwhile; see `PartitionLog`. */
-  load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number> {
-    return this.#log.load(fromOffset, maxBytes, endOffset)
+  get loader(): LogLoader {
+    return this.#log.loader
   }
 
   get allowance(): ReadAllowance {

@@ -319,9 +319,9 @@ export class Partition {
     this.log.checkpointHighWatermark(Math.min(known, durableEndOffset))
   }
 
-  /** Like `PartitionLog.loaded`. As with `RemoteLog.blockAt`, a load wakes the subscribers. */
+  /** Like `LogLoader.loaded`. As with `RemoteLog.blockAt`, a load wakes the subscribers. */
   loaded(request: ReadRequest): Loaded {
-    return this.log.loaded(request, this.#wakeSubscribers)
+    return this.log.loader.loaded(request, this.#wakeSubscribers)
   }
 
   get #wakeSubscribers(): () => void {

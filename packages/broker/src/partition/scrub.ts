@@ -66,7 +66,7 @@ export class Scrub implements AsyncDisposable {
     const { topicId, partitionIndex, log } = partition
     let offset = log.logStartOffset
     for (;;) {
-      const maxBytes = await log.load(offset, stepBytes, end)
+      const maxBytes = await log.loader.load(offset, stepBytes, end)
       if (partitions.get(topicId, partitionIndex) !== partition) return
       // Retention or a truncation may have moved the log start offset.
       offset = Math.max(offset, log.logStartOffset)

@@ -89,7 +89,7 @@ export class PartitionShardLog implements ShardLog {
 
   async read(fromOffset: number, wantedBytes: number): Promise<ShardLogChunk> {
     const { log, leader } = this.#partition
-    const maxBytes = await log.load(fromOffset, wantedBytes, log.logEndOffset)
+    const maxBytes = await log.loader.load(fromOffset, wantedBytes, log.logEndOffset)
     if (this.#partition.leader !== leader) throw notLeader()
     const { logStartOffset, logEndOffset } = log
     const found = this.#partition.read(

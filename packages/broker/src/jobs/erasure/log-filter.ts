@@ -36,7 +36,7 @@ export async function filterLog(
   const isDurable = !isSame() || partition.log.durableEndOffset >= endOffset
   assert(isDurable, 'only durable records may be rewritten')
   for (let offset = 0; offset < endOffset; ) {
-    const maxBytes = await partition.log.load(offset, pieceBytes, endOffset)
+    const maxBytes = await partition.log.loader.load(offset, pieceBytes, endOffset)
     await pacer.turn(signal)
     const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes) : undefined
     if (piece === undefined) return false

@@ -177,7 +177,7 @@ export class Reclaimer {
     const { partition } = this.#options
     if (!partition.log.allowance.isCold) return Number.POSITIVE_INFINITY
     const request = loadFrom(partition, this.#cleaner.offset, 4 * partLength)
-    const { endOffset, isWhole } = partition.log.loaded(request, this.#onLoad)
+    const { endOffset, isWhole } = partition.log.loader.loaded(request, this.#onLoad)
     return isWhole ? Number.POSITIVE_INFINITY : endOffset
   }
 

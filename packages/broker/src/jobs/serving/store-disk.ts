@@ -17,6 +17,6 @@ export function storeDisk(partition: Partition, wake: () => void, onLoad: () => 
       wake()
       return false
     },
-    isLoaded: offset => log.loaded(loadFrom(partition, offset, 0), onLoad).isWhole,
+    isLoaded: offset => log.loader.loaded(loadFrom(partition, offset, 0), onLoad).isWhole,
   }
 }

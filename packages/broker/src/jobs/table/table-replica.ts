@@ -163,7 +163,7 @@ export class TableReplica {
     for (const run of runs) {
       this.#nextOffset = run.offset
       const request = loadFrom(this.#partition, run.offset, run.bytes)
-      const loaded = onLoad && log.loaded(request, onLoad)
+      const loaded = onLoad && log.loader.loaded(request, onLoad)
       const batches = batchesFrom(this.#partition, run.offset, run.bytes, loaded?.endOffset, owner)
       for (const batch of batches) {
         if (appliedBytes > 0 && !log.allowance.mayRead()) return appliedBytes

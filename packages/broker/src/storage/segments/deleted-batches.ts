@@ -9,7 +9,7 @@ import { type Segment, segmentName, sequenceKey } from './segments.ts'
 export function* mayHaveDeleted(
   segment: Segment,
   isChosen: (logId: string) => boolean,
-  { segments, pages, logOf, loader }: Omit<ReclaimerOptions, 'log'>,
+  { segments, pages, logOf, loads }: Omit<ReclaimerOptions, 'log'>,
 ): Generator<void, boolean> {
   const { id } = segment
   const otherLogs = new Set<number>()
@@ -24,7 +24,7 @@ export function* mayHaveDeleted(
       const record = new IndexRecord(new Uint8Array(stored), segmentName(id))
       work += 1 / stepRecords + record.bytes / stepBytes
       for (let row = 0; row < record.rowCount; row++) {
-        if (work >= 1 || !loader.allowance.mayRead()) {
+        if (work >= 1 || !loads.allowance.mayRead()) {
           work = 0
           yield
         }

@@ -6,12 +6,12 @@ import { type Load, LoadQueue } from './load-queue.ts'
 test('a load that throws fails the store, and its task’s readers are woken all the same', async () => {
   const [onFailure, onLoad] = [vi.fn(), vi.fn()]
   const engine = new MemoryEngine()
-  const queue = new LoadQueue({ engine, clock: undefined, maxRunning: 1, onFailure })
-  const add = (step: Load['steps'][0]) =>
+  const queue = new LoadQueue(engine, { readThreads: 1, onFailure })
+  const add = (step: Load['step']) =>
     queue.add({
-      index: {},
+      log: { loads: [] },
       costBytes: 1,
-      steps: [step],
+      step,
       waiting: new Set([onLoad]),
     } as unknown as Load)
   const damage = new Error('a damaged index page')

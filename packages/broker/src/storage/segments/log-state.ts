@@ -7,6 +7,7 @@ import { assert, release, retain } from '@klamm/base'
 import { BatchIndex } from './batch-index.ts'
 import type { HeldBatch, IndexChunk } from './index-chunk.ts'
 import type { IndexPages } from './index-pages.ts'
+import type { Load } from './load-queue.ts'
 import {
   type BatchInfo,
   type LogSnapshot,
@@ -121,6 +122,8 @@ export class LogState {
   readonly number: number
   readonly id: string
   readonly index: BatchIndex
+  /** Those that the `LoadQueue` has not yet forgotten, oldest first. */
+  loads: readonly Load[] = []
   snapshot: LogSnapshot | undefined
   onDurable: ((durableEndOffset: number) => void) | undefined
   #retainedHeaders = new BatchIndex()

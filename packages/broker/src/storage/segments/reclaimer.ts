@@ -3,9 +3,9 @@
 // Otherwise one log with long retention would pin every segment it wrote to.
 
 import { type Logger, StorageError } from '@klamm/base/env'
-import type { BatchLoader } from './batch-loader.ts'
 import type { IndexPages } from './index-pages.ts'
 import { IndexRecord, rowKind } from './index-record.ts'
+import type { LoadQueue } from './load-queue.ts'
 import { type Segment, type Segments, segmentName, sequenceKey } from './segments.ts'
 import type { BatchInfo } from './store-api.ts'
 import type { StoredLog } from './stored-log.ts'
@@ -48,7 +48,7 @@ export interface ReclaimerOptions {
   readonly log: Logger
   readonly segments: Segments
   readonly pages: IndexPages
-  readonly loader: BatchLoader
+  readonly loads: LoadQueue
   /** Returns the log with this numeric id, unless it is deleted or corrupt. */
   readonly logOf: (number: number) => StoredLog | undefined
 }
@@ -185,11 +185,11 @@ export class Reclaimer {
     if (victim.segment.liveBytes > (availableBytes ?? Number.POSITIVE_INFINITY)) return false
     try {
       const moves = findMoves(victim, this.#options)
-      const { loader } = this.#options
-      const isUncached = !loader.allowance.mayRead()
+      const { loads } = this.#options
+      const isUncached = !loads.allowance.mayRead()
       if (moves === undefined) this.#restartScan(victim)
       else await Promise.all([...moves].map(([log, batches]) => log.move(batches)))
-      if (isUncached) await loader.loadLeaves(victim.segment.id, victim.sequence)
+      if (isUncached) await loads.loadLeaves(victim.segment.id, victim.sequence)
     } catch (error) {
       // Just skip the segment: the corruption is reported when a regular read encounters it.
       if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
@@ -248,7 +248,7 @@ function findMoves(victim: Victim, options: ReclaimerOptions): Moves | undefined
     if (victim.row < record.rowCount) break
     victim.row = 0
     victim.sequence += 1 + record.header.valueCount
-    if (!options.loader.allowance.mayRead()) break
+    if (!options.loads.allowance.mayRead()) break
   }
   victim.hasMoved ||= moves.size > 0
   return moves
@@ -263,14 +263,14 @@ function addMoves(
   moves: Moves,
   record: IndexRecord,
   firstRow: number,
-  { logOf, pages, loader, maxLoadCount }: ReclaimerOptions & { readonly maxLoadCount: number },
+  { logOf, pages, loads, maxLoadCount }: ReclaimerOptions & { readonly maxLoadCount: number },
 ): number {
   const { checkpointRows, segmentId } = record.header
   let leftBytes = stepBytes
   for (const batches of moves.values()) leftBytes -= bytesOf(batches)
   for (let row = Math.max(firstRow, checkpointRows); row < record.rowCount; row++) {
     if (pages.loadCount >= maxLoadCount) return row
-    if (row > firstRow && !loader.allowance.mayRead()) return row
+    if (row > firstRow && !loads.allowance.mayRead()) return row
     const kind = record.kind(row)
     if (kind !== rowKind.batch && kind !== rowKind.replacement) continue
     const log = logOf(record.logNumber(row))

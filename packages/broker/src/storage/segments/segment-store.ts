@@ -9,13 +9,13 @@
 
 import { assert } from '@klamm/base'
 import { type Durability, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
-import { BatchLoader } from './batch-loader.ts'
 import { CommitBuilder } from './commit-builder.ts'
 import { CommitQueue } from './commit-queue.ts'
 import { mayHaveDeleted } from './deleted-batches.ts'
 import { IndexCheckpointer } from './index-checkpointer.ts'
 import type { IndexPages } from './index-pages.ts'
 import { maxLogIdBytes } from './index-record.ts'
+import { LoadQueue } from './load-queue.ts'
 import { type LoadedStore, loadStore } from './load-store.ts'
 import { LogState } from './log-state.ts'
 import { isMostlyDead, isWasteful, Reclaimer } from './reclaimer.ts'
@@ -109,7 +109,7 @@ class Store implements SegmentStore {
   readonly #builder: CommitBuilder
   readonly #queue: CommitQueue
   readonly #reclaimer: Reclaimer
-  readonly #loader: BatchLoader
+  readonly #loads: LoadQueue
   readonly #logOf: (number: number) => StoredLog | undefined
   readonly #pages: IndexPages
   readonly #checkpointer: IndexCheckpointer
@@ -160,27 +160,24 @@ class Store implements SegmentStore {
       onSegmentFlushed: options.onSegmentFlushed,
       onFailure: error => this.#failed(error, options),
     })
-    const loader = new BatchLoader({
-      ...{ engine, segments, pages, clock: options.clock, buffers: options.buffers },
-      readAheadBytes: options.readAheadBytes,
-      readThreads: options.readThreads,
-      onFailure: error => this.#queue.fail(error),
-    })
-    this.#loader = loader
+    const onFailure = (error: unknown): void => this.#queue.fail(error)
+    const loads = new LoadQueue(engine, { ...options, onFailure })
+    this.#loads = loads
     this.#checkpointer = new IndexCheckpointer(loaded, {
       ...options,
       queue: this.#queue,
-      allowance: loader.allowance,
+      allowance: loads.allowance,
       snapshotOf: id => this.#logs.get(id)?.snapshot,
     })
     const logOf = (number: number) => this.#intactLog(table.get(number)?.id, number)
     this.#logOf = logOf
-    this.#reclaimer = new Reclaimer({ log: options.log, segments, pages, logOf, loader })
+    this.#reclaimer = new Reclaimer({ log: options.log, segments, pages, logOf, loads })
     this.#context = {
       queue: this.#queue,
       segments,
+      pages,
       cache,
-      loader,
+      loads,
       buffers: options.buffers,
       ensureStoreOpen: () => this.#ensureOpen(),
       onSnapshot: (number, batchCount) => this.#checkpointer.snapshotSaved(number, batchCount),
@@ -219,7 +216,7 @@ class Store implements SegmentStore {
   }
 
   get readCounts(): ReadCounts {
-    return this.#loader.queue.counts
+    return this.#loads.counts
   }
 
   get corruptLogs(): ReadonlyMap<string, Error> {
@@ -352,7 +349,7 @@ class Store implements SegmentStore {
       segments,
       pages,
       logOf,
-      loader: this.#loader,
+      loads: this.#loads,
     })
   }
 
@@ -381,7 +378,7 @@ class Store implements SegmentStore {
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.#loader.queue.close()
+    this.#loads.close()
     await this.#checkpointer.close()
     await this.#queue.close()
     await this.#segments.close()
@@ -404,7 +401,7 @@ class Store implements SegmentStore {
   }
 
   #failed(error: unknown, { log, onFailure }: SegmentStoreOptions): void {
-    this.#loader.queue.close()
+    this.#loads.close()
     log.error('the segment store stopped after an error', { error })
     for (const stored of this.#logs.values()) stored.fail(this.#queue.failure ?? closedError())
     onFailure(error)

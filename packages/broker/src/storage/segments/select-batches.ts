@@ -4,7 +4,7 @@
 import type { ValuePart } from '@klamm/base/env'
 import type { BatchIndex } from './batch-index.ts'
 import { type Place, segmentName, sequenceKey } from './segments.ts'
-import type { ReadRequest } from './store-api.ts'
+import { type ReadRequest, turnBytes } from './store-api.ts'
 
 /** A limit on the work of reading batches. Each separate place counts as `placeBytes` more. */
 export interface Cost {
@@ -14,6 +14,8 @@ export interface Cost {
 
 /** What one load takes from the segments. Other readers wait for 32 ms of a cloud volume. */
 export const loadCost: Cost = { maxBytes: 4 * 1024 * 1024, placeBytes: 16 * 1024 }
+/** Finding a place in the page cache takes as long as copying, checking and sending 4 KiB. */
+export const turnCost: Cost = { maxBytes: turnBytes, placeBytes: 4 * 1024 }
 
 export interface Selection {
   /** Positions in the index. */

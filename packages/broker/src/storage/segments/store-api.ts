@@ -85,6 +85,25 @@ export interface Loaded {
   readonly isWhole: boolean
 }
 
+/** Has a thread bring a log's batches into the page cache, before they are read. */
+export interface LogLoader {
+  /**
+   * Tells how much of a `read` would not wait, and starts to load the rest. If its first batch
+   * is missing, `onLoad` is called as for `readCached`. In the end damage counts as loaded: `read`
+   * reports it.
+   */
+  loaded(request: ReadRequest, onLoad: () => void): Loaded
+  /**
+   * `loaded` for a task that can wait. Resolves to the `maxBytes` for a `read` of what was loaded.
+   * The log may change meanwhile, so check it afterwards.
+   */
+  load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number>
+  /** After a miss, starts to load what a `readCached` will need. Returns about its `costBytes`. */
+  loadAhead(request: ReadRequest): number
+  /** Whether the batch with `offset` is in the cache of appended batches, and so needs no load. */
+  isInMemory(offset: number): boolean
+}
+
 /** Bounds the reads that must be synchronous (invariant STO-12). All logs share one. */
 export interface ReadAllowance {
   /** Whether the event loop has waited for a read in the last seconds. */
@@ -356,21 +375,7 @@ export interface PartitionLog {
    * are valid until `owner` is disposed of.
    */
   readCached(request: ReadRequest, owner: BufferOwner, onLoad: () => void): CachedRead
-  /** Starts to load what a `readCached` will need. Returns about the `costBytes` of that read. */
-  loadAhead(request: ReadRequest): number
-  /** Whether the batch with `offset` is in the cache of appended batches. */
-  isInMemory(offset: number): boolean
-  /**
-   * Tells how much of a `read` would not wait, and starts to load the rest. If its first batch
-   * is missing, `onLoad` is called as for `readCached`. In the end damage counts as loaded: `read`
-   * reports it.
-   */
-  loaded(request: ReadRequest, onLoad: () => void): Loaded
-  /**
-   * Loads what `read` would return, or its beginning. Resolves to the `maxBytes` for that read. The
-   * log may change meanwhile, so check it afterwards.
-   */
-  load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number>
+  readonly loader: LogLoader
   readonly allowance: ReadAllowance
   /** Evicts durable batches below `offset` from the cache, as they are unlikely to be read soon. */
   uncache(offset: number): void

@@ -6,9 +6,11 @@ import { assert, BufferOwner, type BufferPool } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
 import { batchHeaderBytes, isTransactionalBatch, splitBatches } from '@klamm/protocol'
 import { BatchIndex } from './batch-index.ts'
-import type { BatchLoader } from './batch-loader.ts'
+import { BatchLoader } from './batch-loader.ts'
 import { hasOffsetAndCrc } from './batch-row.ts'
 import type { CommitQueue } from './commit-queue.ts'
+import type { IndexPages } from './index-pages.ts'
+import type { LoadQueue } from './load-queue.ts'
 import type { LogState, Range } from './log-state.ts'
 import { Appended } from './log-state.ts'
 import { nextGroup } from './regrouping.ts'
@@ -17,7 +19,6 @@ import { selectBatches } from './select-batches.ts'
 import type {
   BatchInfo,
   CachedRead,
-  Loaded,
   LogSnapshot,
   PartitionLog,
   ReadAllowance,
@@ -33,7 +34,8 @@ export interface StoredLogContext {
   readonly queue: CommitQueue
   readonly segments: Segments
   readonly cache: TailCache
-  readonly loader: BatchLoader
+  readonly pages: IndexPages
+  readonly loads: LoadQueue
   readonly buffers: BufferPool | undefined
   /** Throws when the store is closed or has failed. */
   readonly ensureStoreOpen: () => void
@@ -155,30 +157,15 @@ export class StoredLog implements PartitionLog {
 
   readCached(request: ReadRequest, owner: BufferOwner, onLoad: () => void): CachedRead {
     this.#ensureReadable(request.fromOffset)
-    return this.#context.loader.read(this.#state, request, owner, onLoad)
+    return this.loader.read(request, owner, onLoad)
   }
 
-  loadAhead(request: ReadRequest): number {
-    return this.#context.loader.loadAhead(this.#state, request)
-  }
-
-  isInMemory(offset: number): boolean {
-    const { index } = this.#state
-    if (index.chunkWith(offset)?.isEvicted !== false) return false
-    return index.appended(index.findPosition(offset)) !== undefined
-  }
-
-  loaded(request: ReadRequest, onLoad: () => void): Loaded {
-    return this.#context.loader.loaded(this.#state, request, onLoad)
-  }
-
-  load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number> {
-    const request = { fromOffset, maxBytes, endOffset, atLeastOne: true }
-    return this.#context.loader.load(this.#state, request)
+  get loader(): BatchLoader {
+    return new BatchLoader(this.#state, this.#context)
   }
 
   get allowance(): ReadAllowance {
-    return this.#context.loader.allowance
+    return this.#context.loads.allowance
   }
 
   uncache(offset: number): void {
@@ -307,7 +294,7 @@ export class StoredLog implements PartitionLog {
     to: number,
     isLasting: (batches: readonly BatchInfo[]) => boolean,
   ): Promise<{ nextOffset: number; copiedBytes: number }> {
-    if (this.#state.index.chunkWith(from)?.isEvicted) await this.load(from, 0, from + 1)
+    if (this.#state.index.chunkWith(from)?.isEvicted) await this.loader.load(from, 0, from + 1)
     this.#context.ensureStoreOpen()
     const { index, startOffset, durableEndOffset } = this.#state
     const range = { from: Math.max(from, startOffset), to: Math.min(to, durableEndOffset) }
@@ -334,7 +321,7 @@ export class StoredLog implements PartitionLog {
       if (this.#state.find([next]) === undefined) return false
       const { promise, resolve } = Promise.withResolvers<void>()
       const request = { fromOffset: next.baseOffset, endOffset, ...unlimited }
-      const { chunks } = this.#context.loader.read(this.#state, request, owner, resolve)
+      const { chunks } = this.loader.read(request, owner, resolve)
       // If later batches have changed, `replace` notices that.
       for (const bytes of chunks.flatMap(splitBatches)) {
         const header = batches[stored.length]

@@ -32,9 +32,9 @@ test('the policy for loads', () => {
     for (let spareBytes = command.number('spare', 1e6); ; ) {
       const next = nextLoad({ offset, endOffset, maxBytes, hasMissed, loads, spareBytes })
       if (next === undefined) return lines.join('\n') || 'nothing'
-      const { fromOffset: from, evicted } = next
+      const { fromOffset: from, evicted, isReduced } = next
       const to = Math.min(endOffset, from + Math.max(1, Math.floor(next.maxBytes / batchBytes)))
-      const [sizeBytes, isReduced] = [(to - from) * batchBytes, next.maxBytes < maxBytes]
+      const sizeBytes = (to - from) * batchBytes
       loads = [...loads.filter(load => load !== evicted), { from, to, sizeBytes, state, isReduced }]
       spareBytes -= sizeBytes
       const notes = [

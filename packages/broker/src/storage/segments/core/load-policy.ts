@@ -35,6 +35,7 @@ export interface NextLoad<Range> {
   readonly maxBytes: number
   /** False if the reader needs it now. */
   readonly isAhead: boolean
+  readonly isReduced: boolean
   /** A load that was evicted before it was read. The new one replaces it. */
   readonly evicted?: Range | undefined
 }
@@ -56,7 +57,8 @@ export function nextLoad<Range extends LoadedRange>(
     // Loads shrink until they fit into the page cache, and then grow again.
     let bytes = previous?.isReduced ? 2 * previous.sizeBytes : maxBytes
     if (current !== undefined) bytes = Math.min(bytes, Math.floor(current.sizeBytes / 4))
-    const wanted = { fromOffset: offset, maxBytes: Math.min(bytes, maxBytes) }
+    const isReduced = bytes < maxBytes || current !== undefined
+    const wanted = { fromOffset: offset, maxBytes: Math.min(bytes, maxBytes), isReduced }
     // A reader that is further back needs the old load, or its own loads would never shrink.
     return { ...wanted, isAhead: false, evicted: current?.from === offset ? current : undefined }
   }
@@ -69,7 +71,8 @@ export function nextLoad<Range extends LoadedRange>(
     fromOffset = load.to
   }
   const isWanted = maxBytes > 0 && aheadCount < readsAhead && fromOffset < endOffset
-  return isWanted && spareBytes > 0 ? { fromOffset, maxBytes, isAhead: true } : undefined
+  if (!isWanted || spareBytes <= 0) return undefined
+  return { fromOffset, maxBytes, isAhead: true, isReduced: false }
 }
 
 /** The newest of the loads with `offset`. */
