@@ -4,7 +4,9 @@
 import { Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import type { BatchContext, ConsumerOptions, Kafka, Message } from '@klamm/client'
+import { Kafka as KafkaJs, logLevel } from 'klamm/kafkajs'
 import { describe, expect, test } from 'vitest'
+import { GroupBench } from '../groups/group-bench.ts'
 import { base, never, scene } from './scene.ts'
 
 const atEnd = { groupId: 'g', topics: ['t'] }
@@ -17,6 +19,7 @@ describe.each([{}, { handlerTimeoutMs: 60_000 }])('with %o, a stop during a batc
     ['commits it if the handler does not use its signal', () => {}, { 0: 3 }],
     ['repeats it if the handler uses its signal', ({ signal }) => signal.aborted, {}],
     ['commits what is resolved', each => [each.signal, each.resolveOffset(1)], { 0: 2 }],
+    ['commits only what is resolved, without the signal', each => each.resolveOffset(1), { 0: 2 }],
   ])('%s', (_, use, offsets) =>
     scene(1, async ({ kafka, send, sleep, committed }) => {
       await send(0, 3)
@@ -64,6 +67,76 @@ describe.each([{}, { handlerTimeoutMs: 60_000 }])('with %o, the signal of run', 
     )
   })
 })
+
+test.each([
+  ['is paused', 1, true, [0, 1, 2]],
+  ['is paused before the first message', 0, true, [0, 1, 2]],
+  ['is running', 1, false, [0]],
+])('the unresolved rest of a batch whose partition %s', (_, endAt, pauses, expected) =>
+  scene(1, async ({ kafka, send, sleep, committed }) => {
+    await send(0, 3)
+    const [consumer, seen] = [kafka.consumer(base), [] as number[]]
+    let calls = 0
+    void consumer.run({
+      eachBatch({ messages }, { resolveOffset }) {
+        calls += 1
+        for (const { offset } of messages) {
+          if (offset === endAt && calls === 1) return pauses && consumer.pause([{ topic: 't' }])
+          seen.push(offset)
+          resolveOffset(offset)
+        }
+        return undefined
+      },
+    })
+    await sleep(10_000)
+    consumer.resume([{ topic: 't' }])
+    await sleep(10_000)
+    await consumer.close()
+    expect([seen, await committed()]).toEqual([expected, { 0: 3 }])
+    consumer.resume([{ topic: 't' }])
+  }),
+)
+
+test('the partial batch of a closing consumer counts only as far as it is resolved', () =>
+  scene(1, async ({ kafka, send, sleep, committed }) => {
+    await send(0, 3)
+    const consumer = kafka.consumer(base)
+    void consumer.run({ size: 9, maxWait: '1m', eachBatch: (_, each) => each.resolveOffset(0) })
+    await sleep(10_000)
+    await consumer.close()
+    expect(await committed()).toEqual({ 0: 1 })
+  }))
+
+test.each([
+  ['pauses', '1'],
+  ['is disconnected', '1'],
+  ['goes on', '3'],
+])('a KafkaJS handler that resolves one of three messages and %s commits %s', (how, offset) =>
+  GroupBench.run(1, async bench => {
+    const { brokers, env } = bench
+    const kafka = new KafkaJs({ brokers, env, logLevel: logLevel.NOTHING })
+    const [consumer, admin] = [kafka.consumer({ groupId: 'g' }), kafka.admin()]
+    await bench.send(0, ['second', 'third'])
+    await consumer.subscribe({ topic: 't', fromBeginning: true })
+    const started = Promise.withResolvers<void>()
+    let resume: (() => void) | undefined
+    await consumer.run({
+      async eachBatch({ resolveOffset, pause }) {
+        resolveOffset('0')
+        if (how === 'pauses') resume = pause()
+        started.resolve()
+        await bench.sleep(100)
+      },
+    })
+    await started.promise
+    if (how !== 'is disconnected') await bench.sleep(1_000)
+    await Promise.all([consumer.disconnect(), admin.connect()])
+    expect(await admin.fetchOffsets({ groupId: 'g' })).toMatchObject([{ partitions: [{ offset }] }])
+    resume?.()
+    consumer.resume([{ topic: 't' }])
+    await admin.disconnect()
+  }),
+)
 
 test('after the signal of run, what a handler resolves counts, and no partial batch begins', () =>
   scene(2, async ({ kafka, send, sleep, committed }) => {

@@ -287,10 +287,10 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#setPaused(topicPartitions, true)
   }
 
-  /** Resumes delivery. Individual partitions of a paused topic can be resumed. */
+  /** Resumes delivery, also of single partitions of a paused topic. Does nothing once closed. */
   resume(topicPartitions: readonly TopicPartitions[]): void {
     for (const each of topicPartitions) checkOptions('consumer.resume', each)
-    this.#setPaused(topicPartitions, false)
+    if (!this.#isClosed) this.#setPaused(topicPartitions, false)
   }
 
   /** Returns the assigned partitions that are paused. */

@@ -28,6 +28,8 @@ export interface HandlerContext {
 export interface BatchContext extends HandlerContext {
   /**
    * Marks all messages up to and including `offset` as processed, even if the handler throws later.
+   * If a handler that uses this function returns while its partition is paused or revoked, or the
+   * consumer stops, the unresolved messages are delivered again.
    */
   resolveOffset(offset: number): void
 }
@@ -93,6 +95,8 @@ export class RunLoop<K, V> {
   readonly #failures: HandlerFailures<K, V>
   /** Whether the handler has ever read the `signal` of its context. It may have kept it. */
   #usesSignal = false
+  /** The same for `resolveOffset`. A handler may give up before it has called that once. */
+  #usesResolve = false
   /** Set when the `signal` of `run` has aborted: the workers whose handler has aborted it. */
   #aborters: readonly TrackedTask[] | undefined
 
@@ -292,8 +296,11 @@ export class RunLoop<K, V> {
 
   #batchHandled(partition: OwnedPartition<K, V>, { nextOffset }: Batch<K, V>): void {
     const { eachBatchAutoResolve = true } = this.#run
-    const isDone = eachBatchAutoResolve || partition.fetch.position >= nextOffset
-    if (isDone) partition.reader.batchDone()
+    const { fetch, state } = partition
+    // While delivery goes on, the handler has skipped what it has not resolved.
+    const isInterrupted = fetch.isPaused || state !== 'active' || this.#signal.aborted
+    const resolvesAll = eachBatchAutoResolve && !(this.#usesResolve && isInterrupted)
+    if (resolvesAll || fetch.position >= nextOffset) partition.reader.batchDone()
     else partition.rewind()
   }
 
@@ -302,14 +309,18 @@ export class RunLoop<K, V> {
     const { eachBatch = () => {} } = this.#run
     const { fetch } = owned
     const { version } = fetch
-    const context: BatchContext = Object.assign(this.#contextOf(owned.abort.signal), {
-      resolveOffset(offset: number) {
-        if (fetch.version !== version) return
-        // A batch may end with offsets that are not delivered, such as transaction markers.
-        const nextOffset = offset === batch.lastOffset ? batch.nextOffset : offset + 1
-        fetch.done(nextOffset, owned.reader.leaderEpoch)
-      },
-    })
+    const resolveOffset = (offset: number): void => {
+      if (fetch.version !== version) return
+      // A batch may end with offsets that are not delivered, such as transaction markers.
+      const nextOffset = offset === batch.lastOffset ? batch.nextOffset : offset + 1
+      fetch.done(nextOffset, owned.reader.leaderEpoch)
+    }
+    const get = (): typeof resolveOffset => {
+      this.#usesResolve = true
+      return resolveOffset
+    }
+    const context = this.#contextOf(owned.abort.signal) as BatchContext
+    Object.defineProperty(context, 'resolveOffset', { get, enumerable: true })
     const isTraced = consumerProcess.hasSubscribers && !this.#run[tracesMessages]
     if (!isTraced || batch.length === 0) return eachBatch(batch, context)
     const event = this.#event(batch, batch.messages)

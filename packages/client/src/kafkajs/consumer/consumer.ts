@@ -69,6 +69,7 @@ export class Consumer {
    * for its handlers to return.
    */
   #stopped: Session | undefined
+  #hasRun = false
 
   constructor(shared: Shared, config: ConsumerConfig) {
     const { groupId, heartbeatInterval = 3_000, sessionTimeout = 30_000 } = config
@@ -223,6 +224,8 @@ export class Consumer {
   }
 
   resume(topics: { topic: string; partitions?: number[] }[]): void {
+    // The timer that ends a pause may fire after a stop or a crash.
+    if (this.#hasRun && this.#session === undefined) return
     const { consumer, progress } = this.#requireSession('resume')
     progress.pauses += 1
     consumer.resume(topics)
@@ -285,6 +288,7 @@ export class Consumer {
         },
       })
       this.#session = session
+      this.#hasRun = true
       return session
     } catch (error) {
       throw asKafkaJsError(error)

@@ -76,10 +76,15 @@ function eachBatchRunner(
   eachBatch?: EachBatchHandler,
 ): Handle {
   const { eachBatchAutoResolve = true } = config
+  // A call counts, not a read: programs copy KafkaJS's list of all fields, and use few of them.
+  let hasResolved = false
   return async (ours, work, batch) => {
     await eachBatch?.({
       batch,
-      resolveOffset: offset => work.resolve(Number(offset)),
+      resolveOffset: offset => {
+        hasResolved = true
+        work.resolve(Number(offset))
+      },
       heartbeat: work.heartbeat,
       pause: work.pause,
       commitOffsetsIfNecessary: offsets => work.commitIfNecessary(offsets),
@@ -87,7 +92,8 @@ function eachBatchRunner(
       isRunning: () => work.isRunning(),
       isStale: () => work.isStale(),
     })
-    if (eachBatchAutoResolve && !work.wasToldToStop) work.resolve(ours.lastOffset)
+    const mayHaveGivenUp = work.wasToldToStop || (hasResolved && !work.canContinue())
+    if (eachBatchAutoResolve && !mayHaveGivenUp) work.resolve(ours.lastOffset)
   }
 }
 
