@@ -52,7 +52,7 @@ export class Intake implements Disposable {
     this.#placement = new Placement(options.partitioner)
     this.#watch = core.metadata.watch([], { looksForMissing: false })
     this.#watch.onChange(({ changed }) => {
-      for (const info of changed) this.#topics.get(info.name)?.update(info)
+      for (const info of changed) this.#update(info)
       onReady()
     })
   }
@@ -173,10 +173,18 @@ export class Intake implements Disposable {
     return topic
   }
 
+  #update(info: TopicInfo): void {
+    if (this.#topics.get(info.name)?.update(info) !== true) return
+    const { name, partitions } = info
+    const message = `${name} was deleted, and created again with ${partitions.length} partitions`
+    const failure = { code: 'UNKNOWN_TOPIC_OR_PARTITION', message } as const
+    this.#accumulator.abandonBeyond(name, partitions.length, failure)
+  }
+
   #place(call: SendCall, topic: TopicState, info: TopicInfo): void {
     // A lagging broker can make the cache forget the topic. Only a watch would fetch it again.
     if (topic.count === 0) this.#watch.update(this.#topics.keys())
-    topic.update(info)
+    this.#update(info)
     const problem = this.#placement.place(call, topic)
     if (problem === undefined) this.#enter(call)
     else if (problem === 'unknownPartition') this.#wait(call, topic)
@@ -223,6 +231,12 @@ export class Intake implements Disposable {
     this.#trackDeadline(call)
     this.#waitingBytes += call.bytes
     this.#onReady()
+    this.lookUp(topic.name)
+  }
+
+  /** Finds the topic as the first `send()` does, which may create it. */
+  lookUp(name: string): void {
+    const topic = this.#topic(name)
     if (topic.isRequesting) return
     topic.isRequesting = true
     this.#core.scope.spawn(`metadata of ${topic.name}`, signal =>
@@ -235,7 +249,7 @@ export class Intake implements Disposable {
    * be enough, because a later `send()` may need a partition that is not known yet.
    */
   async #fetchMetadata(topic: TopicState, signal: AbortSignal): Promise<void> {
-    while (topic.waiting.length > 0) {
+    do {
       let info: TopicInfo
       try {
         info = await this.#find(topic, signal)
@@ -250,7 +264,7 @@ export class Intake implements Disposable {
       topic.lookupFailure = undefined
       this.#watch.update(this.#topics.keys())
       this.#placeWaiting(topic, info)
-    }
+    } while (topic.waiting.length > 0)
     topic.isRequesting = false
   }
 
@@ -270,7 +284,7 @@ export class Intake implements Disposable {
   #placeWaiting(topic: TopicState, info: TopicInfo): void {
     const calls = topic.waiting.splice(0)
     topic.isRequesting = false
-    topic.update(info)
+    this.#update(info)
     for (const call of calls) {
       this.#waitingBytes -= call.bytes
       if (call.isOver) continue
@@ -287,6 +301,9 @@ export class Intake implements Disposable {
       this.#waitingBytes -= call.bytes
       call.end(topicError(topic.name, cause))
     }
+    if (this.#core.metadata.cached(topic.name) !== undefined) return
+    this.#accumulator.abandonBeyond(topic.name, 0, failureOf(topicError(topic.name, cause)))
+    this.#onReady()
   }
 }
 

@@ -130,6 +130,8 @@ export class Sender implements Disposable {
     this.#intake.admit()
     for (const topic of this.#accumulator.takeLeaderless()) {
       this.#core.metadata.invalidate(topic)
+      // A refresh neither creates a deleted topic again nor gives it up.
+      if (this.#core.metadata.cached(topic) === undefined) this.#intake.lookUp(topic)
       if (this.#accumulator.moveToAvailable(topic, this.#intake.available(topic))) this.wake()
     }
     if (this.#transactions !== undefined) this.#transactions.sendPendingRequests()

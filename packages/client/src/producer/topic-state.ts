@@ -48,15 +48,15 @@ export class TopicState implements PartitionsView {
     return queue
   }
 
-  /** Applies the current metadata. Does nothing if `info` is the same object as last time. */
-  update(info: TopicInfo): void {
-    if (info === this.#info) return
-    if (this.#info !== undefined && this.#info.topicId !== info.topicId) {
-      for (const queue of this.#queues) queue?.onTopicRecreated()
-    }
+  /** Applies the current metadata. Returns whether the topic has been created again. */
+  update(info: TopicInfo): boolean {
+    if (info === this.#info) return false
+    const isRecreated = this.#info !== undefined && this.#info.topicId !== info.topicId
+    if (isRecreated) for (const queue of this.#queues) queue?.onTopicRecreated()
     this.#info = info
     this.#available = info.partitions
       .filter(({ leaderId }) => leaderId >= 0)
       .map(({ partition }) => partition)
+    return isRecreated
   }
 }

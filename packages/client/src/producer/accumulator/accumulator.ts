@@ -273,6 +273,14 @@ export class Accumulator<S extends RecordSink, T> {
     }
   }
 
+  /** Like `abandonAll`, for the partitions that a topic with `count` partitions lacks. */
+  abandonBeyond(topic: string, count: number, failure: Failure): void {
+    for (const queue of [...this.#active]) {
+      if (queue.topic !== topic || queue.partition < count) continue
+      for (const batch of queue.batches()) this.#giveUp(queue, batch, failure)
+    }
+  }
+
   /**
    * Drops each unsent batch whose records all come from `send()` calls that are no longer waiting
    * for a result.
