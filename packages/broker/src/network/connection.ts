@@ -13,7 +13,16 @@ import {
   type Timer,
   tlsMismatchAlert,
 } from '@klamm/base/env'
-import { AlterJobs, ClaimJobs, DecodeError, FrameReader, Produce } from '@klamm/protocol'
+import {
+  AlterJobs,
+  AlterUserScramCredentials,
+  ClaimJobs,
+  DecodeError,
+  FrameReader,
+  Produce,
+  SaslAuthenticate,
+  SaslHandshake,
+} from '@klamm/protocol'
 import {
   freeRequestBytesPerConnection,
   maxPeerRequestBytesInFlight,
@@ -34,6 +43,16 @@ import { ResponseQueue } from './response-queue.ts'
 
 /** Other requests leave parts of their frames in the broker's state, and are rarely large. */
 const borrowedKeys: readonly number[] = [Produce.key, AlterJobs.key, ClaimJobs.key]
+
+/** Their responses hold nobody's data, so a login that is revoked meanwhile still gets them. */
+const outcomeKeys: readonly number[] = [
+  Produce,
+  AlterUserScramCredentials,
+  SaslHandshake,
+  SaslAuthenticate,
+].map(({ key }) => key)
+
+const revokedReason = 'the password or key of its login was changed or deleted'
 
 export function apiKeyOf(frame: Uint8Array): number {
   return frame.byteLength < 2 ? -1 : ((frame[0] ?? 0) << 8) | (frame[1] ?? 0)
@@ -284,7 +303,7 @@ export class Connection {
   endedLoginReason(): string | undefined {
     const { sasl } = this
     if (sasl === undefined) return undefined
-    if (sasl.checkRevoked()) return 'the password or key of its login was changed or deleted'
+    if (sasl.checkRevoked()) return revokedReason
     const loginRequests = sasl.isExchanging && this.#newestRequest !== undefined ? 1 : 0
     const isWaiting = this.#requestsInFlight > loginRequests
     return isWaiting && sasl.isExpired ? 'its login has expired' : undefined
@@ -428,6 +447,9 @@ export class Connection {
     answered.then(
       chunks => {
         meter.answered(times, frame)
+        // A request that has waited may hold what was written after its login was revoked.
+        const isSuspect = this.sasl?.isExpired && !isToken && !outcomeKeys.includes(apiKeyOf(frame))
+        if (isSuspect && this.sasl?.checkRevoked()) this.close(revokedReason)
         if (this.#newestRequest === times) this.#newestRequest = undefined
         const response = this.#isDisconnected ? undefined : chunks
         if (response !== undefined) for (const chunk of response) retain(chunk)
