@@ -268,6 +268,11 @@ export const optionTable = {
 
 export type Call = keyof typeof optionTable
 
+/** The options, of any call, that may be an object whose names the caller chooses. */
+export const recordOptions: ReadonlySet<string> = new Set(
+  'config configs limits env dependencies relayPorts signals events errors'.split(' '),
+)
+
 /** These are accepted, but no message offers them: they have no effect, or are not for users. */
 export const unlistedOptions: readonly string[] = [
   'defaults',

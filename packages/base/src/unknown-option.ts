@@ -4,6 +4,7 @@
 import {
   type Call,
   optionTable,
+  recordOptions,
   relatedCalls,
   takeInstances,
   unlistedOptions,
@@ -105,6 +106,16 @@ function unknownIn(call: Call, argument: number, given: unknown): string | undef
     }
     const problem = unknownIn(inner, 0, value)
     if (problem !== undefined) return problem
+  }
+  return mapOptionOf(given)
+}
+
+/** The error message for a Map in place of an object of names and values. It would seem empty. */
+export function mapOptionOf(options: object): string | undefined {
+  for (const name in options) {
+    if (!recordOptions.has(name)) continue
+    if (Reflect.get(options, name)?.[Symbol.toStringTag] !== 'Map') continue
+    return `${name} must be a plain object of names and values, got a Map; use Object.fromEntries`
   }
   return undefined
 }

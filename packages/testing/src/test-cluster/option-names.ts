@@ -1,6 +1,7 @@
 // Refuses misspelled options, which would let a test pass or fail for the wrong reason.
 
 import { ConfigError } from '@klamm/base/env'
+import { mapOptionOf } from '@klamm/base/options'
 import { unknownName } from '@klamm/node/config/config-names'
 
 export function checkOptionNames(method: string, options: object, names: readonly string[]): void {
@@ -8,5 +9,6 @@ export function checkOptionNames(method: string, options: object, names: readonl
     throw new ConfigError(`${method}: the options must be an object, got ${options}`)
   }
   const unknown = Object.keys(options).find(name => !names.includes(name))
-  if (unknown !== undefined) throw new ConfigError(`${method}: ${unknownName(unknown, names)}`)
+  const problem = unknown === undefined ? mapOptionOf(options) : unknownName(unknown, names)
+  if (problem !== undefined) throw new ConfigError(`${method}: ${problem}`)
 }

@@ -1,6 +1,8 @@
 // A cluster with defaults and helpers for tests.
 
+import { ConfigError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
+import { mapOptionOf } from '@klamm/base/options'
 import type { JobDetails, JobState, Kafka, KafkaOptions, Message, Queue } from '@klamm/client'
 import { defaultCloseMs } from '@klamm/cluster/internal/clients/open-clients'
 import type { Cluster } from '@klamm/cluster/internal/cluster'
@@ -54,7 +56,7 @@ export interface TestHelpers {
   ): Promise<Message<K, V>[]>
   /**
    * Resolves when the group's committed offsets have reached the end of every partition of the
-   * topics, and the group has read at least one record.
+   * topics, and the group has read at least one record, and one of each topic that has any.
    */
   waitForZeroLag(
     groupId: string,
@@ -112,6 +114,8 @@ const autoCommitIntervalMs = 50
  * they are ready and the topics are seeded. Rejects with ConfigError for an invalid option.
  */
 export async function startTestCluster(spec: TestClusterSpec = {}): Promise<TestCluster> {
+  const problem = mapOptionOf(spec)
+  if (problem !== undefined) throw new ConfigError(problem)
   const { topics = {}, from, control, oauth = false, kafkaVersion, ...given } = spec
   if (kafkaVersion !== undefined)
     given.config = { ...given.config, 'klamm.kafka.version': kafkaVersion }

@@ -2,7 +2,7 @@
 // misspelled or BullMQ-only option would otherwise be silently ignored.
 
 import { Buffer } from 'node:buffer'
-import { type Call, optionNamesOf, unknownOptionText } from '@klamm/base/options'
+import { type Call, mapOptionOf, optionNamesOf, unknownOptionText } from '@klamm/base/options'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
@@ -117,6 +117,8 @@ export function checkNames(
     const hint = isAdviceUseful ? advice.get(name) : undefined
     throw invalid(unknownOptionText(where, name, listed, hint))
   }
+  const problem = mapOptionOf(options)
+  if (problem !== undefined) throw invalid(problem)
 }
 
 /** `checkNames` for a call that has a row in the table of options. */
