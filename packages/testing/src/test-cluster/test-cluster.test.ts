@@ -97,6 +97,19 @@ describe('a shared test cluster', () => {
     await cluster.waitForZeroLag(groupId, topic, patient)
   })
 
+  test('a group must have read from each topic that has records', async () => {
+    const [groupId, skipped, read, empty] = ['each-topic', 'skipped', 'read', 'empty']
+    await cluster.seed({ [skipped]: { messages: ['a'] }, [read]: {}, [empty]: {} })
+    const topics = [skipped, read, empty]
+    await using consumer = cluster.client().consumer({ groupId, topics, autoCommitIntervalMs: 50 })
+    void consumer.run({ eachMessage() {} })
+    await consumer.joined()
+    await cluster.seed({ [read]: { messages: ['b'] } })
+    await cluster.waitForZeroLag(groupId, [read, empty], patient)
+    const waiting = cluster.waitForZeroLag(groupId, topics, { timeoutMs: 2_000 })
+    await expect(waiting).rejects.toThrow('it has read nothing of skipped,')
+  })
+
   test('a group does not catch up with a misspelt topic', async () => {
     const groupId = cluster.uniqueName()
     await using consumer = cluster.client().consumer({ groupId, topics: ['odrers'] })

@@ -90,7 +90,8 @@ interface Lag extends TopicPartition {
 
 /**
  * Resolves when the group's committed offsets have reached the end of every partition of the
- * topics. Unless `mayReadNothing` is set, the group must have read a record on its way there.
+ * topics. Unless `mayReadNothing` is set, the group must have read a record on its way there,
+ * and one of each topic that has any.
  */
 export async function waitForZeroLag(
   kafka: Kafka,
@@ -110,11 +111,12 @@ export async function waitForZeroLag(
     await using admin = kafka.admin()
     let checked = ''
     for (;;) {
-      const { lags, hasRecords, hasRead } = await progressOf(admin, groupId, names, signal)
-      state = lags.length > 0 ? describeLags(lags) : hasRecords ? startedAtEnd : noRecords
-      const offsets = JSON.stringify(lags)
+      const { lags, skipped, hasRead } = await progressOf(admin, groupId, names, signal)
+      state = lags.length > 0 ? describeLags(lags) : describeSkipped(skipped)
+      const unread = mayReadNothing ? lags : [...lags, ...skipped]
+      const offsets = JSON.stringify(unread)
       if ((hasRead || mayReadNothing) && offsets !== checked) {
-        if (lags.length === 0 || (await areOnlyMarkers(kafka, lags, signal))) return
+        if (unread.length === 0 || (await areOnlyMarkers(kafka, unread, signal))) return
         checked = offsets
       }
       await clock.sleep(pollMs, signal)
@@ -122,29 +124,32 @@ export async function waitForZeroLag(
   })
 }
 
-const noRecords = 'it has read nothing, because the topics have no records; check their names'
-const startedAtEnd =
-  'it has read nothing, because it started after the last record; set fromBeginning: true, or send after joined()'
+function describeSkipped([first]: readonly Lag[]): string {
+  if (!first) return 'it has read nothing, because the topics have no records; check their names'
+  return `it has read nothing of ${first.topic}, because it started after the last record; set fromBeginning: true, or send after joined()`
+}
 
+/** `skipped` has the partitions with records, but without lag, of topics that were never read. */
 async function progressOf(
   admin: Admin,
   groupId: string,
   topics: readonly string[],
   signal: AbortSignal,
-): Promise<{ lags: Lag[]; hasRecords: boolean; hasRead: boolean }> {
-  const lags: Lag[] = []
-  let [hasRecords, hasRead] = [false, false]
+): Promise<{ lags: Lag[]; skipped: Lag[]; hasRead: boolean }> {
+  const [lags, skipped]: [Lag[], Lag[]] = [[], []]
+  let hasRead = false
   // Read committed offsets before end offsets, so a record that arrives in between counts as lag.
   for (const { topic, partitions } of await admin.fetchOffsets({ groupId, topics }, { signal })) {
-    hasRead ||= partitions.some(each => each.offset > 0 && each.metadata !== startOffsetMetadata)
+    const isRead = partitions.some(each => each.offset > 0 && each.metadata !== startOffsetMetadata)
+    hasRead ||= isRead
     const offsets = new Map(partitions.map(({ partition, offset }) => [partition, offset]))
     for (const { partition, low, high } of await admin.fetchTopicOffsets(topic, { signal })) {
       const committed = offsets.get(partition) ?? -1
-      hasRecords ||= low < high
       if (Math.max(committed, low) < high) lags.push({ topic, partition, committed, end: high })
+      else if (!isRead && low < high) skipped.push({ topic, partition, committed: -1, end: high })
     }
   }
-  return { lags, hasRecords, hasRead }
+  return { lags, skipped, hasRead }
 }
 
 /**
