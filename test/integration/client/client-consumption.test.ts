@@ -47,6 +47,7 @@ test('redelivers the records after the last resolved offset when eachBatch throw
     eachBatch: async ({ messages }, { resolveOffset }) => {
       seen.push(messages.map(({ value }) => value ?? ''))
       if (seen.length > 1) {
+        resolveOffset(3)
         void consumer.stop()
         return
       }

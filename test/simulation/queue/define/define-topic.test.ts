@@ -302,7 +302,7 @@ test(
     await world.clock.sleep(2_000)
     await client.admin().deleteTopics({ topics: ['orders'] })
     await world.clock.sleep(2_000)
-    await expect(orders.publish('n', 0)).rejects.toThrow('UNKNOWN_TOPIC')
+    await expect(orders.publish('n', 0)).rejects.toThrow('topic orders does not exist')
     await orders.publish('n', 5)
     await world.clock.sleep(2_000)
     expect(seen.sort()).toEqual([1, 2, 3, 4, 5])
