@@ -43,10 +43,15 @@ export class SendCallFactory<K, V> {
     given: SendSettings,
     { nowMs, wallMs, isOnlyCall, onOver, explain }: CallMoment,
   ): SendCall {
+    if (!Array.isArray(messages)) throw invalid(`messages for ${topic} must be an array`, topic)
+    // First, because `enqueue` takes the topic from its message, where it may be misspelled.
+    for (const message of messages) {
+      const unknown = messageCheck.unknownOptionOf(message)
+      if (unknown !== undefined) throw invalid(unknown, '')
+    }
     if (typeof topic !== 'string' || topic === '') {
       throw invalid('topic must be a non-empty string', '')
     }
-    if (!Array.isArray(messages)) throw invalid(`messages for ${topic} must be an array`, topic)
     const { deliveryTimeoutMs, settings: own } = this.#options
     const settings = settingsOf(given, own)
     if (this.#options.transactions !== undefined && settings.acks !== 'all') {
@@ -102,8 +107,6 @@ export class SendCallFactory<K, V> {
     if (typeof message !== 'object' || message === null) {
       throw invalid(`a message for ${topic} must be an object`, topic)
     }
-    const unknown = messageCheck.unknownOptionOf(message)
-    if (unknown !== undefined) throw invalid(unknown, topic)
     const { partition, timestamp } = message
     // Treating a forgotten value as null would delete the key from a compacted topic.
     if (message.value === undefined) {
