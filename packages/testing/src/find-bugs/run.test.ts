@@ -99,3 +99,14 @@ test('a start takes one line of the story', async () => {
   for (const name of ['SET', ...Array(34).fill('CREATE')]) await send(name)
   expect(eventsOf(run).slice(2)).toEqual(['it sent 34 requests of its start'])
 })
+
+test('a kill waits for the timer of an acknowledgement, unless it holds that itself', async () => {
+  const stop = new AbortController()
+  const killedAt = (facts: object) =>
+    start('kill:DB SET', { holdMs: 600_000, signal: stop.signal }).send('SET', facts)
+  const other = killedAt({})
+  const acknowledging = () => killedAt({ isAcknowledgement: true })
+  expect([await acknowledging(), await acknowledging()]).toEqual(['drop', 'drop'])
+  stop.abort()
+  await expect(other).rejects.toThrow()
+})

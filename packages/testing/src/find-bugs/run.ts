@@ -44,6 +44,7 @@ export interface RunContext {
 }
 
 export const pollMs = 50
+export const leastHoldMs = 500
 export const maxEvents = 1_000
 const maxOutputLength = 64 * 1024
 const delayMs = 3_000
@@ -185,7 +186,7 @@ export class Run {
       return { action: kind ?? 'pass', onEnd }
     this.injecting += 1
     try {
-      await this.#hold(kind, sender, name)
+      await this.#hold(kind, sender, name, isAcknowledgement)
     } finally {
       this.injecting -= 1
     }
@@ -203,11 +204,12 @@ export class Run {
     return fault.kind
   }
 
-  async #hold(kind: FaultKind, sender: Sender, name: string): Promise<void> {
+  async #hold(kind: FaultKind, sender: Sender, name: string, isAck: boolean): Promise<void> {
     const { holdMs, quietMs, signal, settings } = this.#context
     if (kind === 'kill') {
       const before = this.#acknowledgements
-      await this.#until(holdMs, () => this.#acknowledgements > before)
+      // The timer that `holdMs` waits for has already fired if this is the acknowledgement.
+      await this.#until(isAck ? leastHoldMs : holdMs, () => this.#acknowledgements > before)
       this.note(`FAULT: ${sender.name} was killed before its ${name} arrived, and was restarted`)
       this.#starting.add(sender.name)
       return await sender.kill()

@@ -11,7 +11,7 @@ import { Instance } from './instance.ts'
 import { isNumbered, type Plan } from './plan.ts'
 import { pollsIn, timerPauseMs, toDependencies } from './polls.ts'
 import { outputSection, type Result } from './report.ts'
-import { now, pollMs, Run } from './run.ts'
+import { leastHoldMs, now, pollMs, Run } from './run.ts'
 import type { Settings } from './settings.ts'
 import type { Work } from './work.ts'
 
@@ -56,7 +56,7 @@ export class Service implements AsyncDisposable {
   pollIntervalMs = 0
   /** Requests that the idle service has sent once. */
   suspects: string[] = []
-  holdMs = 500
+  holdMs: number = leastHoldMs
   quietMs = 400
   run: Run
   readonly #closed = new AbortController()
