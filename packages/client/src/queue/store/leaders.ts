@@ -139,7 +139,9 @@ export class Leaders implements Disposable {
     const { probed } = this.polls
     const isProbe = waitMs > 0 && !probed.has(leaderId)
     const askedMs = isProbe ? Math.min(waitMs, shortPollMs) : waitMs
-    const request = { topic, partitionIndex: partition, ...fieldsOf(body(askedMs)) }
+    const content = body(askedMs)
+    // A small `Buffer` is part of a shared block, which a request would keep alive while it waits.
+    const request = () => ({ topic, partitionIndex: partition, ...fieldsOf(content) })
     const options = { lane, timeoutMs: core.options.requestTimeoutMs + askedMs }
     const sentMs = core.env.clock.monotonicMs()
     const sent = core.brokers.request(leaderId, api, request, options)
