@@ -24,8 +24,6 @@ export interface RegroupOptions {
 const roundPauseMs = 5_000
 /** The pause for each batch of a group: on an idle broker, and on one that is busy writing. */
 const pauseMsPerBatch = { least: 0.5, most: 5 }
-/** Batches count by this size if they are larger on average: at most 16 MB a second are copied. */
-const batchBytes = 8 * 1024
 /** One round does this many steps of a log at most, so that a long one delays no other. */
 const maxSteps = 64
 /** A log is looked at again when it has grown by this many offsets. */
@@ -97,7 +95,6 @@ export class RegroupTask implements AsyncDisposable {
       // The originals stay until their segment is reclaimed, so the files can double in size.
       if (disk.headroomBytes <= store.storedBytes) return
       const to = Math.min(endOffset, progress.mark.offset, this.#lastingEnd(partition))
-      const { regroupedBytes } = store
       let count = 0
       const offset = await store.regroup(partition.key, progress.offset, to, batches => {
         count = this.#isLasting(partition, progress, batches[0] as BatchInfo) ? batches.length : 0
@@ -108,18 +105,17 @@ export class RegroupTask implements AsyncDisposable {
         return
       }
       progress.offset = offset
-      if (count > 0) await this.#pause(workOf(count, store.regroupedBytes - regroupedBytes), signal)
+      if (count > 0) await this.#pause(count, signal)
     }
   }
 
-  /** What is written meanwhile adds to the pause, as if it had been copied too. */
-  async #pause(work: number, signal: AbortSignal): Promise<void> {
+  /** Each batch that is written meanwhile adds to the pause, as if it had been copied too. */
+  async #pause(count: number, signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#options
     const { least, most } = pauseMsPerBatch
-    const { writeCount, appendedBytes } = store
+    const { writeCount } = store
     for (let sleptMs = 0; ; ) {
-      const written = workOf(store.writeCount - writeCount, store.appendedBytes - appendedBytes)
-      const dueMs = Math.min(most * work, least * (work + written))
+      const dueMs = Math.min(most * count, least * (count + store.writeCount - writeCount))
       if (dueMs - sleptMs < 1) return
       await clock.sleep(Math.ceil(dueMs - sleptMs), signal)
       sleptMs = dueMs
@@ -144,8 +140,4 @@ export class RegroupTask implements AsyncDisposable {
       bytesPerMs: bytesFrom(mark.offset) / (clock.monotonicMs() - mark.atMs),
     })
   }
-}
-
-function workOf(count: number, bytes: number): number {
-  return Math.max(count, bytes / batchBytes)
 }
