@@ -30,7 +30,7 @@ test('each kind of row has the key that it was released with', () => {
   expect(listed(facts)).toEqual(
     words(
       `b=backlog c=cancelled d=undeclared e=earlier h=hold i=intent k=keptCancel l=scheduled
-      o=override p=placed r=retry s=keptSignals t=tick w=window x=removed`,
+      o=override p=placed r=retry s=keptSignals t=tick u=putOff w=window x=removed`,
     ),
   )
   expect(childSets.map(set => childSetKeys[set] + set).sort()).toEqual(
