@@ -55,6 +55,7 @@ export {
 export { selector } from './queue/queue.ts'
 export { QueueInspector } from './queue/queue-inspector.ts'
 export { needsMigration } from './queue/setup/migration/migration.ts'
+export { overridable } from './queue/setup/overrides.ts'
 export { listQueues, locate as locateQueue } from './queue/setup/setup.ts'
 export {
   deleteSubscription,

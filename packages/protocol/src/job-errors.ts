@@ -47,9 +47,15 @@ const beforeId =
 const unit = /^ (?:ms|bytes|(?:milli)?seconds|rows|items)\b/
 const namedCode = /^(?:(?:ORA-|SQLSTATE)\d{5}|(?:http|status|code)[_:-]?[3-5]\d\d)$/i
 
+/** Whether the data has the text as it is, or as a string of JSON has it. */
+export function dataHasLiteral(data: string, text: string): boolean {
+  if (data.includes(text)) return true
+  return data.includes('\\') && data.includes(JSON.stringify(text).slice(1, -1))
+}
+
 /** Tests a job's data. Screens indent JSON, so the spaces between its tokens do not count. */
 export function dataContains(data: string, text: string): boolean {
-  if (data.includes(text)) return true
+  if (dataHasLiteral(data, text)) return true
   if (!/":|[[{]/.test(text)) return false
   // Most jobs lack one of the words, which is much quicker to find out.
   if (!text.split(/[\s:,[\]{}]+/).every(word => data.includes(word))) return false

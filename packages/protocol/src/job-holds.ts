@@ -109,7 +109,8 @@ export function holdText({ step, reason, newStep, error }: JobHold): {
       cause: `the replay fails at the stored step ${name} with ${JSON.stringify(error)}`,
       remedy:
         'Deploy a correction, or the build that has stored the step. If the error has passed, ' +
-        'retry the job or wait up to an hour. To give the job up, cancel it; ' +
+        'retry the job or wait up to an hour. If a signal was wrong, cancel the job, retry it from ' +
+        'that step, and send the right one. To give the job up, cancel it; ' +
         'to skip an undo, retry it with force.',
     }
   }

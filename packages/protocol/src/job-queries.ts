@@ -108,6 +108,10 @@ export interface DescribedJob {
   /** It is waiting, and no connected worker has a handler for its name. */
   readonly unhandled?: boolean | undefined
   readonly held?: JobHold | undefined
+  /** It is delayed by a `DelayedError`. */
+  readonly isPutOff?: true | undefined
+  /** For a failure job: the id of the dead job. */
+  readonly failureOf?: string | undefined
   /** The lowest version of a worker that may take it, if that is above `rules.version`. */
   readonly minWorkerVersion?: number | undefined
   /** With the part `replay`: the job's mode, and the signals that no step has taken yet. */

@@ -35,6 +35,8 @@ export interface ListedJob {
   readonly dataError: string | null
   readonly error: string | null
   readonly stack: string | null
+  /** It is delayed by a `DelayedError`. */
+  readonly isPutOff?: boolean | undefined
   /** The first steps that a suspended job waits for. */
   readonly waitsFor?: readonly Omit<Step, 'value'>[] | undefined
 }
@@ -66,6 +68,8 @@ export interface JobDetail extends ListedJob {
    * `quorum`: a delayed job that may have killed an instance waits for one that may be lost.
    */
   readonly heldBy?: 'version' | 'quorum' | undefined
+  /** For a job that calls `onFailure`: the id of the job that has died. */
+  readonly failureOf?: string | undefined
   /** No connected worker has a handler for its name. */
   readonly unhandled?: boolean | undefined
   /** Why workers cannot replay it. */
@@ -129,6 +133,8 @@ export interface Step {
   readonly stack?: string | undefined
   readonly errors?: readonly { readonly at: number; readonly error: string }[] | undefined
   readonly retryAt?: number | undefined
+  /** It waits because of a `DelayedError`, and has no `error`. */
+  readonly isPutOff?: boolean | undefined
   /** The option `event` of a `waitForEvent`, or the event that has ended a `waitForAnyEvent`. */
   readonly event?: string | undefined
   /** The events of a `waitForAnyEvent`. */
@@ -148,6 +154,8 @@ export interface Flow {
  */
 export type JobRequest = { readonly id: string } & (
   | { readonly action: 'promote' | 'remove' }
+  /** `children` are the jobs that it has invoked, and theirs. */
+  | { readonly action: 'cancel'; readonly children?: boolean }
   | { readonly action: 'retry'; readonly from?: string | undefined; readonly force?: boolean }
   /** `value` is JSON text. */
   | { readonly action: 'signal'; readonly name: string; readonly value?: string | undefined }

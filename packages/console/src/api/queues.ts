@@ -67,6 +67,9 @@ export interface StoreState {
   /** The same for those that workers cannot replay. */
   readonly held?: StuckQueue | undefined
   readonly bytes: number
+  /** The parts of `bytes` that no limit of the history frees. Missing if 0. */
+  readonly deadBytes?: number | undefined
+  readonly keptResultBytes?: number | undefined
   /** The number of keys with state. Missing if the queue keeps none. */
   readonly states?: number | undefined
   /** Set if BullMQ runs the queue: the limits in effect. Most other settings do not apply then. */
@@ -213,11 +216,14 @@ export interface Setting {
   readonly problem?: string | undefined
 }
 
-/** POST /api/v1/queues/:name/setting. `clear` ends an override; `remove` restores the default. */
-export interface SettingRequest {
-  readonly name: string
-  readonly action: 'clear' | 'remove'
-}
+/**
+ * POST /api/v1/queues/:name/setting. `set` works like `klamm queue alter`, with the value of the
+ * client's option. `clear` ends an override; `remove` restores the default.
+ */
+export type SettingRequest = { readonly name: string } & (
+  | { readonly action: 'clear' | 'remove' }
+  | { readonly action: 'set'; readonly value: unknown }
+)
 
 /** POST /api/v1/queues/:name/redrive -> RedriveResponse. At most 500 ids. */
 export type RedriveRequest = { readonly ids: readonly string[] } | { readonly all: true }
@@ -229,8 +235,6 @@ export interface RedriveResponse {
 /** POST /api/v1/queues/:name/cancel -> CancelResponse. At most 500 ids. */
 export interface CancelRequest {
   readonly ids: readonly string[]
-  /** Also the jobs that they have invoked, and theirs. */
-  readonly children?: boolean | undefined
 }
 
 export interface CancelResponse {

@@ -41,6 +41,8 @@ export function useApi<T>(
     const controller = new AbortController()
     const { signal } = controller
     let timer: number | undefined
+    // What a change sets off takes a while, so even a rare refresh starts at the default interval.
+    let waitMs = changes > 0 ? defaultRefreshMs : refreshMs
     const load = async (): Promise<void> => {
       try {
         let data: T = await request<T>('GET', url, { signal })
@@ -55,7 +57,9 @@ export function useApi<T>(
         const error = asError(caught)
         setState(last => ({ url, data: last.url === url ? last.data : undefined, error }))
       }
-      if (refreshMs > 0 && !signal.aborted) timer = setTimeout(loadWhenVisible, refreshMs)
+      waitMs = Math.min(waitMs, refreshMs)
+      if (waitMs > 0 && !signal.aborted) timer = setTimeout(loadWhenVisible, waitMs)
+      waitMs *= 2
     }
     const loadWhenVisible = (): void => {
       if (!document.hidden) void load()

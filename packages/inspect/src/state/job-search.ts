@@ -31,6 +31,7 @@ export function timeOfState(job: JobInfo): number {
 const preconditions = {
   retry: 'only a completed, dead or cancelled job can be retried',
   promote: 'only a delayed job can be promoted',
+  cancel: 'it had already finished, so it was not cancelled',
   signal: 'a job takes each signal once, and none after it has finished',
 }
 

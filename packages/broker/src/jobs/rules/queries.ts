@@ -290,6 +290,8 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     heldBy: jobHeldBy(store, job),
     unhandled: isUnhandled(store, job) || undefined,
     held: holdOf(store, job),
+    isPutOff: state === 'delayed' ? extras?.isPutOff : undefined,
+    failureOf: extras?.failureOf?.id,
     minWorkerVersion: extras?.ownVersion === undefined ? undefined : versionOf(job),
     undo: describeUndo(store, job, has('steps')),
     worker: store.workers.of(number)?.label,

@@ -5,7 +5,7 @@
 import type { JobInfo } from '@klamm/client'
 import { selector } from '@klamm/client/internal'
 import type { Selection } from '@klamm/inspect'
-import { dataContains, errorContains } from '@klamm/protocol/job-errors'
+import { dataContains, dataHasLiteral, errorContains } from '@klamm/protocol/job-errors'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { counted, printStatus } from '../../output.ts'
 import type { RawQueue } from './open-queue.ts'
@@ -55,6 +55,7 @@ function contains(job: JobInfo<Buffer, Buffer>, text: string): boolean {
   // The text may be in a part that is not listed, such as the error of an earlier attempt.
   if (group !== text && key !== text && !dataContains(data, text)) return true
   const steps = state === 'suspended' ? waitsFor.map(wait => wait.name) : []
-  if ([id, name, data, ...steps].some(each => each.includes(text))) return true
+  if (dataHasLiteral(data, text)) return true
+  if ([id, name, ...steps].some(each => each.includes(text))) return true
   return [job, ...waitsFor].some(each => errorContains(each, text))
 }

@@ -15,7 +15,7 @@ import { reversibleNames, valueInEffect, valuesOf } from './setting-values.ts'
 import { readState, type SettingsState, updateSettings } from './settings-record.ts'
 import { leadersOf } from './upkeep.ts'
 
-const overridable = [
+export const overridable: readonly string[] = [
   'attempts',
   'backoff',
   'limiter',

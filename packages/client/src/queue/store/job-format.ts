@@ -173,6 +173,8 @@ export class JobFormat<Data, Result> {
       ...{ state, addedAt, timestamp, runAt, startedAt, finishedAt, worker, stack, flow },
       ...(job.heldBy && { heldBy: job.heldBy }),
       ...(job.held && { held: job.held }),
+      ...(job.isPutOff && { isPutOff: true }),
+      ...(job.failureOf && { failureOf: job.failureOf }),
       ...(job.unhandled && { unhandled: true }),
       ...(job.minWorkerVersion && { minWorkerVersion: job.minWorkerVersion }),
       ...(job.undo && { undo: job.undo }),

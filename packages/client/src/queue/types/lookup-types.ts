@@ -48,6 +48,10 @@ export interface JobInfo<Data = unknown, Result = unknown> extends StoredJob<Dat
   readonly unhandled?: boolean | undefined
   /** Set if it is waiting for a worker that can replay it. */
   readonly held?: JobHold | undefined
+  /** @private For the console: it is delayed by a `DelayedError`. */
+  readonly isPutOff?: true | undefined
+  /** @private For the console: the id of the dead job for which it calls `onFailure`. */
+  readonly failureOf?: string | undefined
   /** The lowest version of a worker that may take it, if steps or state have raised that. */
   readonly minWorkerVersion?: number | undefined
   /** Set once the job has been cancelled or has failed for good with steps that have an `undo`. */

@@ -1,6 +1,6 @@
 // The HTTP routes that find and change the jobs and groups of a job store.
 
-import type { JobDetails, JobInfo, Queue } from '@klamm/client'
+import type { JobDetails, JobInfo, Queue, StepInfo } from '@klamm/client'
 import { typedJson } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
 import { readFlow } from '@klamm/inspect/state/flow'
@@ -8,7 +8,7 @@ import { refusalText, searchJobs, timeOfState } from '@klamm/inspect/state/job-s
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
 import { findStoredJob } from '@klamm/inspect/state/stores'
 import { holdText } from '@klamm/protocol/job-holds'
-import { jobLimits, jobStates } from '@klamm/protocol/jobs'
+import { delayedStepError, jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { eventPositionOf, sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { Hono } from 'hono'
 import { z } from 'zod'
@@ -61,6 +61,7 @@ const searchQuery = {
 
 const jobBody = z.discriminatedUnion('action', [
   z.strictObject({ id, action: z.enum(['promote', 'remove']) }),
+  z.strictObject({ id, action: z.literal('cancel'), children: z.boolean().optional() }),
   z.strictObject({
     id,
     action: z.literal('retry'),
@@ -186,11 +187,23 @@ function changeJob(queue: Queue<JobData, JobData>, body: z.output<typeof jobBody
     if (typeof parsed === 'string') throw new ApiError('INVALID_REQUEST', `the value ${parsed}`)
     return queue.signal(body.id, body.name, parsed?.value)
   }
+  if (body.action === 'cancel') return cancel(queue, body.id, body.children)
   if (body.action === 'retry') return queue.retry(body.id, { from: body.from, force: body.force })
   if (body.action !== 'update') return queue[body.action](body.id)
   const { id, data, priority, attempts, timeout, runAt } = body
   const changes = { priority, attempts, timeout, runAt }
   return queue.update(id, data === undefined ? changes : { ...changes, data: dataOfText(data) })
+}
+
+/** `Queue.cancel` does not tell whether the job had finished. */
+async function cancel(queue: Queue<JobData, JobData>, id: string, children: boolean | undefined) {
+  const before = await queue.getJob(id)
+  if (before === undefined || before.finishedAt !== undefined) return false
+  await queue.cancel(id, { children })
+  const { state, undo } = (await queue.getJob(id)) ?? {}
+  // A cancelled job is dead in a BullMQ queue, and if its undo has failed.
+  const diesOfIt = before.bullmqOptions !== undefined || undo?.cause === 'cancelled'
+  return state !== 'completed' && (state !== 'dead' || diesOfIt)
 }
 
 function refusal(...args: Parameters<typeof refusalText>): ApiError {
@@ -205,8 +218,13 @@ function listedJobOf(job: JobInfo<JobData, JobData>): ListedJob {
     group: (job.group ?? job.key)?.slice(0, jobLimits.labelLength) ?? null,
     priority: job.opts?.priority ?? 0,
     time: timeOfState(job),
-    waitsFor: job.waitsFor,
+    isPutOff: job.isPutOff,
+    waitsFor: job.waitsFor?.map(stepOf),
   }
+}
+
+function stepOf(step: StepInfo): StepInfo & { isPutOff?: true } {
+  return step.error === delayedStepError ? { ...step, error: undefined, isPutOff: true } : step
 }
 
 function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output' | 'added'> {
@@ -224,6 +242,7 @@ function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output' |
       held: job.held && holdText(job.held),
       minWorkerVersion: job.minWorkerVersion,
       undo: job.undo,
+      failureOf: job.failureOf,
     },
     options: job.opts ?? {},
     bullmq:
@@ -235,6 +254,6 @@ function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output' |
           },
     headers: headers.length > 0 ? dataOfValue(Object.fromEntries(headers)) : null,
     progress: dataOfValue(job.progress),
-    steps: job.steps.map(step => ({ ...step, value: dataOfValue(step.value) })),
+    steps: job.steps.map(step => ({ ...stepOf(step), value: dataOfValue(step.value) })),
   }
 }

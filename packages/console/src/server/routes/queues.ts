@@ -2,7 +2,7 @@
 // requeue dead letters, and cancel jobs.
 
 import { KafkaError, type Queue, type SettingInfo, type StoredJob } from '@klamm/client'
-import { QueueInspector } from '@klamm/client/internal'
+import { overridable, QueueInspector } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { describeStuck } from '@klamm/inspect/state/core/stuck-text'
@@ -12,7 +12,7 @@ import { type QueueState, readQueueState } from '@klamm/inspect/state/queue-stat
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
 import { readSubscription } from '@klamm/inspect/state/subscriptions'
 import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
-import { Hono } from 'hono'
+import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import type {
   CancelResponse,
@@ -49,7 +49,10 @@ const ids = z.array(z.string().min(1).max(maxTextLength)).min(1).max(maxJobs)
 const redriveBody = z.union([z.strictObject({ ids }), z.strictObject({ all: z.literal(true) })], {
   error: `must have either all: true, or ids with 1 to ${maxJobs} job ids`,
 })
-const settingBody = z.strictObject({ name: label, action: z.enum(['clear', 'remove']) })
+const settingBody = z.discriminatedUnion('action', [
+  z.strictObject({ name: label, action: z.enum(['clear', 'remove']) }),
+  z.strictObject({ name: label, action: z.literal('set'), value: z.json() }),
+])
 
 export const queueRoutes = new Hono<ConsoleEnv>()
   .get('/queues', async c => c.json(await queuesPage(c)))
@@ -80,7 +83,13 @@ export const queueRoutes = new Hono<ConsoleEnv>()
     return c.json({ items: await queue.describeSettings() } satisfies SettingList)
   })
   .post('/queues/:name/setting', withoutQuery, async c => {
-    const { name, action } = await bodyOf(c, settingBody)
+    const body = await bodyOf(c, settingBody)
+    if (body.action === 'set') {
+      // This opens it without options first, so that a wrong name does not create a queue.
+      await withQueue(c, () => alter(c, body.name, body.value))
+      return c.json({})
+    }
+    const { name, action } = body
     // The client checks the name.
     const names = [name as SettingInfo['name']]
     const changed = await withQueue(c, queue =>
@@ -95,15 +104,29 @@ export const queueRoutes = new Hono<ConsoleEnv>()
     return c.json({ redriven: await withQueue(c, queue => queue.deadLetters.redrive(selection)) })
   })
   .post('/queues/:name/cancel', withoutQuery, async c => {
-    const body = await bodyOf(c, z.strictObject({ ids, children: z.boolean().optional() }))
+    const body = await bodyOf(c, z.strictObject({ ids }))
     const results = await withQueue(c, queue =>
       concurrently([...new Set(body.ids)], 32, async id => ({
         id,
-        result: await queue.cancel(id, { children: body.children }),
+        result: await queue.cancel(id),
       })),
     )
     return c.json({ results } satisfies CancelResponse)
   })
+
+/** Opening a queue with an option checks and writes it, as for `klamm queue alter`. */
+async function alter(c: Context<ConsoleEnv>, name: string, value: unknown): Promise<void> {
+  const [, option = '', member] = /^(\w+)(?:\.(\w+))?$/.exec(name) ?? []
+  if (option !== 'partitions' && !overridable.includes(option)) {
+    throw new ApiError('INVALID_REQUEST', `${name} is not a setting that can be changed`)
+  }
+  const settings = { [option]: member === undefined ? value : { [member]: value } }
+  const options = { ...settings, isOverride: true }
+  await using queue = await c.var.context.kafka.queue(queueNameIn(c), options)
+  if (option !== 'partitions') return
+  const { partitions } = await queue.getSettings()
+  if (partitions !== value) throw new ApiError('CONFLICT', `the queue has ${partitions} partitions`)
+}
 
 function storeStateOf({ summary }: QueueState): StoreState | null {
   if (summary === undefined) return null
@@ -111,7 +134,8 @@ function storeStateOf({ summary }: QueueState): StoreState | null {
   const [unhandled, held] = [stuckWithoutHandler([summary]), stuckInReplay([summary])].map(
     stuck => stuck && describeStuck(stuck),
   )
-  return { counts, heldBy, tooNew, unhandled, held, bytes, states, workers, bullmq }
+  const space = { bytes, deadBytes: summary.deadBytes, keptResultBytes: summary.keptResultBytes }
+  return { counts, heldBy, tooNew, unhandled, held, ...space, states, workers, bullmq }
 }
 
 async function listJobs(

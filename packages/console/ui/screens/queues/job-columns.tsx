@@ -61,9 +61,9 @@ export function columnsOf(
     {
       title: 'Name',
       look: 'clip',
-      cell: ({ name, priority }) => (
+      cell: ({ name, priority, isPutOff }) => (
         <>
-          {filterLink('name', name)}{' '}
+          {filterLink('name', name)} {isPutOff && <Badge tone="info">put off</Badge>}{' '}
           {priority !== 0 && <Badge tone="neutral">priority {priority}</Badge>}
         </>
       ),

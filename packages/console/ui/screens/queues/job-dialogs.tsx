@@ -2,12 +2,13 @@
 
 import { useState } from 'preact/hooks'
 import type { JobDetail, JobRequest, PauseRequest } from '../../../src/api/jobs.ts'
-import type { CancelRequest, CancelResponse, QueueDetail } from '../../../src/api/queues.ts'
+import type { CancelRequest, QueueDetail } from '../../../src/api/queues.ts'
 import { Dialog } from '../../components/dialog.tsx'
 import { Checkbox, Input, TextArea } from '../../components/fields.tsx'
 import { Notice } from '../../components/states.tsx'
 import { Plain } from '../../components/text.tsx'
 import { change, queueUrl, request } from '../../lib/api.ts'
+import { textOf } from '../../lib/form-values.ts'
 import { count, dateTime } from '../../lib/format.ts'
 import { isJson } from '../../lib/payload-text.ts'
 import { href } from '../../lib/route.ts'
@@ -34,9 +35,11 @@ export function CancelDialog(
   const { queue, job, isStore, isBullmq, hasChildren } = props
   const [children, setChildren] = useState(false)
   const cancel = async (): Promise<string> => {
-    const body: CancelRequest = { ids: [job.id], children: children || undefined }
-    await change<CancelResponse>('POST', queueUrl(queue, '/cancel'), body)
-    if (isStore) return 'Cancelled the job, unless it had finished'
+    if (isStore) {
+      await changeJob(queue, { id: job.id, action: 'cancel', children })
+      return 'Cancelled the job'
+    }
+    await change('POST', queueUrl(queue, '/cancel'), { ids: [job.id] } satisfies CancelRequest)
     return 'Requested the cancellation. The job is listed until a worker drops it.'
   }
   return (
@@ -103,7 +106,7 @@ export function ActionDialog({
 /** For a job with steps. */
 export function RetryDialog({ queue, job }: JobProps<JobDetail>) {
   const [force, setForce] = useState(false)
-  const isUndo = job.undo?.state === 'failed'
+  const isUndo = job.undo?.state === (job.held ? 'running' : 'failed')
   const retry = async (form: FormData): Promise<string> => {
     const from = `${form.get('from') ?? ''}` || undefined
     await changeJob(queue, { id: job.id, action: 'retry', from, force })
@@ -118,14 +121,16 @@ export function RetryDialog({ queue, job }: JobProps<JobDetail>) {
         <JobName job={job} /> {isUndo ? 'goes on undoing its steps.' : jobActions.retry.text}
       </p>
       {!isUndo && <OrderNotice queue={queue} />}
-      {!isUndo && (
+      {!isUndo && !job.held && (
         <Input
           name="from"
           label="From step"
           hint="Optional. This step and the later ones run again."
         />
       )}
-      {job.state === 'dead' && <Checkbox label={forced} checked={force} onChange={setForce} />}
+      {(job.state === 'dead' || isUndo) && (
+        <Checkbox label={forced} checked={force} onChange={setForce} />
+      )}
     </Dialog>
   )
 }
@@ -162,8 +167,10 @@ export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
     await changeJob(queue, { id, action: 'update', ...changes })
     return 'Updated the job'
   }
-  const number = (name: keyof typeof before) =>
-    ({ type: 'number', name, defaultValue: before[name] }) as const
+  // An update can replace an option, but not remove it.
+  const field = (name: keyof typeof before) =>
+    ({ name, defaultValue: before[name], required: before[name] !== '' }) as const
+  const number = (name: keyof typeof before) => ({ type: 'number', ...field(name) }) as const
   return (
     <Dialog title="Update job" action="Update" isWide onSubmit={update}>
       {isEditable ? (
@@ -179,13 +186,7 @@ export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
         </>
       )}
       {(state === 'waiting' || state === 'delayed') && (
-        <Input
-          label="Due at"
-          name="runAt"
-          type="datetime-local"
-          step={1}
-          defaultValue={before.runAt}
-        />
+        <Input label="Due at" type="datetime-local" step={1} {...field('runAt')} />
       )}
     </Dialog>
   )
@@ -193,8 +194,11 @@ export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
 
 export function SignalDialog({ queue, job }: JobProps<JobDetail>) {
   const awaited = job.steps.find(({ kind, endedAt }) => kind === 'event' && endedAt === undefined)
+  const [isBare, setBare] = useState(false)
   const signal = async (form: FormData): Promise<string> => {
-    const [name, value] = [`${form.get('name')}`, `${form.get('value')}`.trim() || undefined]
+    const [name, value] = [textOf(form, 'name'), textOf(form, 'value').trim() || undefined]
+    // Only the workers know the signal's schema, and a job takes each signal once.
+    if (value === undefined && !isBare) throw new Error('Enter a value, or send it without one.')
     await changeJob(queue, { id: job.id, action: 'signal', name, value })
     return 'Sent the signal'
   }
@@ -207,7 +211,14 @@ export function SignalDialog({ queue, job }: JobProps<JobDetail>) {
         required
         defaultValue={awaited?.event ?? awaited?.events?.[0] ?? awaited?.name ?? ''}
       />
-      <TextArea label="Value" name="value" rows={4} hint="JSON, or nothing." />
+      <TextArea
+        label="Value"
+        name="value"
+        rows={4}
+        hint="JSON. If the signal has a schema that rejects it, the job is held."
+        disabled={isBare}
+      />
+      <Checkbox label="Send it without a value" checked={isBare} onChange={setBare} />
     </Dialog>
   )
 }

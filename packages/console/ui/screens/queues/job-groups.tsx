@@ -11,6 +11,7 @@ import { Empty, Loaded } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
 import { change, queueUrl } from '../../lib/api.ts'
+import { textOf } from '../../lib/form-values.ts'
 import { count, dash, plural } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
 import { useRoute } from '../../lib/router.ts'
@@ -157,26 +158,40 @@ export function PauseGroupButton({ queue, id, noun }: Record<'queue' | 'id' | 'n
   )
 }
 
+const statuses = { running: 'Its jobs may start', paused: 'Paused' }
+
+/** Without `group`, what the tenant has is unknown, and each field starts as unchanged. */
 function GroupDialog({ queue, group }: { queue: string; group?: JobGroup }) {
   const { concurrency, limiter } = group ?? {}
-  const save = async (form: FormData): Promise<string> => {
-    const limit = (name: string) => (form.get(name) === '' ? null : Number(form.get(name)) || false)
-    const max = limit('max')
-    const body: JobGroupRequest = {
-      id: group?.id ?? `${form.get('id')}`,
-      paused: form.get('status') === 'paused',
-      concurrency: limit('concurrency'),
-      limiter: typeof max === 'number' ? { max, duration: Number(form.get('duration')) } : max,
-    }
-    await change('POST', queueUrl(queue, '/groups'), body)
-    return 'Saved the limits'
+  const before = {
+    concurrency: concurrency === undefined ? '' : `${concurrency || 0}`,
+    max: limiter === undefined ? '' : `${limiter ? limiter.max : 0}`,
+    duration: `${limiter ? limiter.duration : 1_000}`,
   }
-  const statuses = [
-    ['running', 'Its jobs may start'],
-    ['paused', 'Paused'],
-  ] as const
-  const number = { type: 'number', min: 0, placeholder: 'As the queue' } as const
-  const hint = '0 means no limit.'
+  const save = async (form: FormData): Promise<string> => {
+    const isSame = (name: keyof typeof before): boolean => textOf(form, name) === before[name]
+    const limit = (name: string): number | false | null =>
+      form.get(name) === '' ? null : Number(form.get(name)) || false
+    const [status, max] = [textOf(form, 'status'), limit('max')]
+    if (max === null && isSame('max') && !isSame('duration')) {
+      throw new Error('A period needs a number of jobs.')
+    }
+    const rate: JobGroupRequest['limiter'] =
+      typeof max === 'number' ? { max, duration: Number(form.get('duration')) } : max
+    const changes: Omit<JobGroupRequest, 'id'> = {
+      ...(status !== '' && { paused: status === 'paused' }),
+      ...(!isSame('concurrency') && { concurrency: limit('concurrency') }),
+      ...(!(isSame('max') && isSame('duration')) && { limiter: rate }),
+    }
+    if (Object.keys(changes).length === 0) return 'Nothing was changed'
+    const id = group?.id ?? textOf(form, 'id')
+    await change('POST', queueUrl(queue, '/groups'), { id, ...changes })
+    return 'Saved the changes'
+  }
+  const field = (name: keyof typeof before) =>
+    ({ type: 'number', name, defaultValue: before[name] }) as const
+  const placeholder = group ? 'As the queue' : 'Unchanged'
+  const limit = { min: 0, placeholder, hint: '0 means no limit.' }
   return (
     <Dialog
       title={group ? <Plain text={group.id} maxLength={80} /> : 'Set limits'}
@@ -184,33 +199,10 @@ function GroupDialog({ queue, group }: { queue: string; group?: JobGroup }) {
       onSubmit={save}
     >
       {group === undefined && <Input label="Id" name="id" required />}
-      <Select
-        label="Status"
-        name="status"
-        options={group?.paused ? statuses.toReversed() : statuses}
-      />
-      <Input
-        {...number}
-        label="Concurrency"
-        name="concurrency"
-        hint={hint}
-        defaultValue={concurrency === undefined ? '' : `${concurrency || 0}`}
-      />
-      <Input
-        {...number}
-        label="Jobs per period"
-        name="max"
-        hint={hint}
-        defaultValue={limiter === undefined ? '' : `${limiter ? limiter.max : 0}`}
-      />
-      <Input
-        type="number"
-        min={1}
-        label="Period in ms"
-        name="duration"
-        required
-        defaultValue={`${limiter ? limiter.duration : 1_000}`}
-      />
+      <Select label="Status" name="status" options={{ '': 'Unchanged', ...statuses }} />
+      <Input label="Concurrency" {...limit} {...field('concurrency')} />
+      <Input label="Jobs per period" {...limit} {...field('max')} />
+      <Input label="Period in ms" min={1} required {...field('duration')} />
     </Dialog>
   )
 }

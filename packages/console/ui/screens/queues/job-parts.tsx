@@ -54,17 +54,19 @@ export function Waits({ job: { waitsFor = [] } }: { job: ListedJob }) {
   if (waitsFor.length === 0) return <>{dash}</>
   return (
     <>
-      {waitsFor.map(({ name, kind, startedAt, retryAt, until = retryAt, child, error }) => (
-        <div key={name}>
-          <Badge tone="neutral">{waitTexts[kind]}</Badge>{' '}
-          {child ? <a href={jobHref(child)}>{codeLine(name)}</a> : codeLine(name)}{' '}
-          <span class="muted small">
-            began {age(startedAt)} ago
-            {until !== undefined && `, until ${dateTime(until)}`}
-            {error !== undefined && <Plain text={`: ${firstLine(error)}`} maxLength={120} />}
-          </span>
-        </div>
-      ))}
+      {waitsFor.map(
+        ({ name, kind, startedAt, retryAt, until = retryAt, child, error, isPutOff }) => (
+          <div key={name}>
+            <Badge tone="neutral">{isPutOff ? 'put off' : waitTexts[kind]}</Badge>{' '}
+            {child ? <a href={jobHref(child)}>{codeLine(name)}</a> : codeLine(name)}{' '}
+            <span class="muted small">
+              began {age(startedAt)} ago
+              {until !== undefined && `, until ${dateTime(until)}`}
+              {error !== undefined && <Plain text={`: ${firstLine(error)}`} maxLength={120} />}
+            </span>
+          </div>
+        ),
+      )}
     </>
   )
 }

@@ -24,14 +24,15 @@ import { columnsOf } from './job-columns.tsx'
 import { PauseGroupButton } from './job-groups.tsx'
 import { DataBlock, ErrorBlock, isFailing, isJobState, jobStates } from './job-parts.tsx'
 
-/** A search reads many jobs, so it is repeated less often than a plain list. */
-const searchRefreshMs = 60_000
+/** A search may read every job, so it is repeated rarely unless they are few. */
+const [manyJobs, searchRefreshMs] = [2_000, 60_000]
 
 const pageSize = 50
 
 export function JobSearch({ queue }: { queue: QueueDetail }) {
   const { query } = useRoute()
-  const [search, name, group, error, cursor] = ['search', 'name', 'group', 'error', 'cursor'].map(
+  const search = query.get('search')?.trim() || undefined
+  const [name, group, error, cursor] = ['name', 'group', 'error', 'cursor'].map(
     field => query.get(field) || undefined,
   )
   const isStore = queue.store !== undefined
@@ -39,7 +40,9 @@ export function JobSearch({ queue }: { queue: QueueDetail }) {
   const state = isJobState(tab) ? tab : undefined
   const order = query.get('order') === 'oldest' || !isStore ? 'oldest' : undefined
   const filter = { search, name, group, error }
-  const jobs = useJobs(queue.name, { ...filter, state, order, cursor })
+  const counts = queue.store?.counts ?? { dead: queue.counts?.dead ?? 0 }
+  const isLarge = Object.entries(counts).some(([of, n]) => (state ?? of) === of && n > manyJobs)
+  const jobs = useJobs(queue.name, { ...filter, state, order, cursor }, isLarge)
   const groupTitle = queue.settings?.ordered || !isStore ? 'Key' : 'Tenant'
   const example = jobs.isLoading ? undefined : jobs.data?.items[0]?.error
   const chips = [
@@ -92,9 +95,9 @@ export function JobSearch({ queue }: { queue: QueueDetail }) {
 }
 
 /** Searches on until the page is full. */
-function useJobs(queue: string, query: Query): Resource<JobPage> {
+function useJobs(queue: string, query: Query, isLarge: boolean): Resource<JobPage> {
   const { search, name, group, error } = query
-  const refreshMs = (search ?? name ?? group ?? error) === undefined ? undefined : searchRefreshMs
+  const refreshMs = isLarge && (search ?? name ?? group ?? error) ? searchRefreshMs : undefined
   return useApi<JobPage>(queueUrl(queue, '/search', query), refreshMs, {
     next({ items, cursor }) {
       const limit = pageSize - items.length

@@ -34,7 +34,7 @@ import {
 } from './job-parts.tsx'
 import { AddedJobs } from './linked-jobs.tsx'
 import { backoffText } from './settings.tsx'
-import { StepTimeline } from './step-timeline.tsx'
+import { StepTimeline, stepAttempts } from './step-timeline.tsx'
 import { EventLink } from './subscription.tsx'
 
 export function JobScreen({ queue, id }: { queue: string; id: string }) {
@@ -95,7 +95,7 @@ function Actions(props: { queue: string; job: JobDetail }) {
   )
   return (
     <>
-      {isFinished(job) &&
+      {(isFinished(job) || job.held) &&
         button(
           'Retry',
           hasSteps ? <RetryDialog {...props} /> : <ActionDialog {...props} action="retry" />,
@@ -116,21 +116,27 @@ function Actions(props: { queue: string; job: JobDetail }) {
 }
 
 function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChildren])[] {
-  const { state, group, worker, parent, options, startedAt } = job
+  const { state, group, worker, parent, options, startedAt, failureOf } = job
   const time = jobStates[state].time
   const tooNew = job.heldBy === 'version' ? ', which is above that of all workers' : ''
   const facts: Record<string, ComponentChildren> = {
     State: <StateBadge state={state} />,
     Undo: job.undo !== undefined && <Undo {...job.undo} />,
     'Waits for': state === 'suspended' && <Waits job={job} />,
+    'Put off because': job.isPutOff === true && 'its handler has thrown a DelayedError',
     'Held because': job.unhandled
       ? 'no worker has a handler for its name. Deploy one that has, or remove the job.'
       : job.heldBy === 'quorum' &&
         'it may have killed an instance. It waits for one that the cluster can lose.',
     'Held in replay': job.held !== undefined && (
-      <Plain text={`${job.held.cause}. ${job.held.remedy}`} maxLength={600} />
+      <Plain text={`${job.held.cause}. ${job.held.remedy}`} maxLength={2_000} />
     ),
     Name: <Plain text={job.name} />,
+    'Calls onFailure for': failureOf !== undefined && (
+      <a href={jobHref({ queue, id: failureOf })}>
+        <Plain text={failureOf} />
+      </a>
+    ),
     Offset: job.event !== undefined && <EventLink {...job.event} />,
     'Tenant or key': group !== null && (
       <a href={href(['queues', queue], { group })}>
@@ -144,7 +150,8 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
     'Added at': timestamp(job.addedAt),
     'Started at': startedAt !== null && timestamp(startedAt),
     [time]: timestamp(job.time),
-    Attempts: count(attemptsOf(job, job.bullmq !== undefined)),
+    // A job's own count starts again with each step that succeeds.
+    Attempts: count(Math.max(attemptsOf(job, !!job.bullmq), ...job.steps.map(stepAttempts))),
     'Attempts allowed': options.attempts !== undefined && count(options.attempts),
     Priority: count(job.priority),
     'Back-off': options.backoff !== undefined && backoffText(options.backoff),

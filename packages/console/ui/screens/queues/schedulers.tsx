@@ -19,6 +19,14 @@ import { maxListed } from './jobs.tsx'
 
 type Row = AllSchedulers['items'][number]
 
+const zoneNames = new Intl.DateTimeFormat('en-US', { timeZoneName: 'short' })
+
+/** The browser's, which need not be the scheduler's. */
+function localZone(ms: number): string {
+  if (Number.isNaN(new Date(ms).getTime())) return ''
+  return zoneNames.formatToParts(ms).find(({ type }) => type === 'timeZoneName')?.value ?? ''
+}
+
 const columnsOf = (showsQueue: boolean): readonly Column<Row>[] => [
   {
     title: showsQueue ? 'Id and queue' : 'Id',
@@ -57,7 +65,7 @@ const columnsOf = (showsQueue: boolean): readonly Column<Row>[] => [
       paused || removed ? (
         <Badge tone="warn">{removed ? 'removed' : 'paused'}</Badge>
       ) : (
-        dateTime(next)
+        `${dateTime(next)} ${localZone(next)}`
       ),
   },
   { title: 'Actions', look: 'actions', cell: row => <Actions row={row} /> },

@@ -1,4 +1,4 @@
-// The settings of a queue, each with its source, and the dialog that resets one.
+// The settings of a queue, each with its source, and the dialogs that change and reset one.
 
 import type {
   Limits,
@@ -11,14 +11,17 @@ import type {
 } from '../../../src/api/queues.ts'
 import { ChangeButton } from '../../components/button.tsx'
 import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { Input } from '../../components/fields.tsx'
 import { Badge, Card, Facts } from '../../components/layout.tsx'
 import { Empty, Loaded } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { Plain, RowProblem } from '../../components/text.tsx'
 import { change, queueUrl } from '../../lib/api.ts'
+import { textOf } from '../../lib/form-values.ts'
 import { bytes, count, duration, percent, plural } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
 import { useApi } from '../../lib/use-api.ts'
+import * as forms from './setting-forms.ts'
 
 export function Settings({ queue: { name, settings, store } }: { queue: QueueDetail }) {
   if (settings === null) {
@@ -28,8 +31,13 @@ export function Settings({ queue: { name, settings, store } }: { queue: QueueDet
       </Card>
     )
   }
+  const sizes = {
+    'Size of the jobs': store?.bytes,
+    'Size of the dead letters': store && (store.deadBytes ?? 0),
+    'Results kept for flows': store && (store.keptResultBytes ?? 0),
+  }
   const storage = [
-    ...(store === undefined ? [] : [['Size of the jobs', bytes(store?.bytes)] as const]),
+    ...Object.entries(store === undefined ? {} : sizes).map(([of, n]) => [of, bytes(n)] as const),
     ['Replication factor', count(settings.replicationFactor)],
   ] as const
   const ofBullmq =
@@ -43,13 +51,11 @@ export function Settings({ queue: { name, settings, store } }: { queue: QueueDet
         `Kept as removeOnComplete says${settings.history ? ', within klamm.history.*' : ''}`,
       ],
       ['Dead (failed) jobs', 'Kept as removeOnFail says'],
-      ['Partitions', count(settings.partitions)],
-      ...(settings.retention ? [['Topic retention', duration(settings.retention)] as const] : []),
       ...storage,
     ] as const)
   return (
     <>
-      {!ofBullmq && <Sources queue={name} isStore={store !== undefined} />}
+      <Sources queue={name} store={store} />
       <Card>
         <div class="card-body stack">
           <Facts facts={ofBullmq ?? storage} />
@@ -62,33 +68,40 @@ export function Settings({ queue: { name, settings, store } }: { queue: QueueDet
   )
 }
 
+type Format = readonly [title: string, text: (value: never) => string, form?: forms.SettingForm]
+
 /** By the name of the option. Each function takes the values of its own setting. */
-const formats: Readonly<Record<string, readonly [title: string, text: (value: never) => string]>> =
-  {
-    attempts: ['Attempts', count],
-    backoff: ['Back-off', backoffText],
-    limiter: ['Rate limit', rateText],
-    ordered: ['Order', (isOn: boolean) => (isOn ? 'One job at a time for each key' : 'None')],
-    priorities: ['Priorities', (isOn: boolean) => (isOn ? 'High, normal and low' : 'None')],
-    concurrency: ['Concurrency', concurrencyText],
-    'groups.concurrency': ['Concurrency of each tenant', concurrencyText],
-    'groups.limiter': ['Rate limit of each tenant', rateText],
-    'history.age': ['Age of the history', retentionText],
-    'history.count': ['Jobs in the history', count],
-    'history.bytes': ['Size of the history', bytes],
-    retention: ['Topic retention', retentionText],
-    deadLetterRetention: ['Dead-letter retention', retentionText],
-    partitions: ['Partitions', count],
-    schedulers: ['Schedulers', count],
-  }
+const formats: Readonly<Record<string, Format>> = {
+  attempts: ['Attempts', count, forms.numberForm],
+  backoff: ['Back-off', backoffText, forms.backoffForm],
+  limiter: ['Rate limit', rateText, forms.rateForm],
+  ordered: ['Order', (isOn: boolean) => (isOn ? 'One job at a time for each key' : 'None')],
+  priorities: ['Priorities', (isOn: boolean) => (isOn ? 'High, normal and low' : 'None')],
+  concurrency: ['Concurrency', concurrencyText, forms.limitForm],
+  'groups.concurrency': ['Concurrency of each tenant', concurrencyText, forms.limitForm],
+  'groups.limiter': ['Rate limit of each tenant', rateText, forms.rateForm],
+  'history.age': ['Age of the history', retentionText, forms.retentionForm],
+  'history.count': ['Jobs in the history', count, forms.numberForm],
+  'history.bytes': ['Size of the history', bytes, forms.numberForm],
+  retention: ['Topic retention', retentionText, forms.retentionForm],
+  deadLetterRetention: ['Dead-letter retention', retentionText, forms.retentionForm],
+  partitions: ['Partitions', count, forms.partitionsForm],
+  schedulers: ['Schedulers', count],
+}
+
+/** The jobs' own options replace the others. */
+const bullmqSettings = ['concurrency', 'limiter', 'retention', 'partitions']
 
 function valueText(name: string, value: SettingValue): string {
   return formats[name]?.[1](value as never) ?? JSON.stringify(value)
 }
 
-function Sources({ queue, isStore }: { queue: string; isStore: boolean }) {
-  // A job store has priorities without that option.
-  const applies = ({ name, problem }: Setting) => !isStore || name !== 'priorities' || problem
+function Sources({ queue, store }: { queue: string; store: QueueDetail['store'] }) {
+  const applies = ({ name, problem }: Setting) => {
+    if (store?.bullmq) return bullmqSettings.includes(name)
+    // A job store has priorities without that option.
+    return store === undefined || name !== 'priorities' || problem
+  }
   const columns: readonly Column<Setting>[] = [
     { title: 'Setting', cell: ({ name }) => formats[name]?.[0] ?? name },
     { title: 'Option', look: 'mono nowrap wide-only', cell: ({ name }) => name },
@@ -97,7 +110,12 @@ function Sources({ queue, isStore }: { queue: string; isStore: boolean }) {
     {
       title: 'Actions',
       look: 'actions',
-      cell: setting => <Reset queue={queue} setting={setting} />,
+      cell: setting => (
+        <>
+          <Reset queue={queue} setting={setting} />
+          <Change queue={queue} setting={setting} />
+        </>
+      ),
     },
   ]
   return (
@@ -131,6 +149,33 @@ function Source({ name, value, source, declared, declaredBy, undeclared, problem
       </span>
       <RowProblem error={problem ?? null} />
     </>
+  )
+}
+
+function Change({ queue, setting: { name, value } }: { queue: string; setting: Setting }) {
+  const [title, , form] = formats[name] ?? []
+  if (form === undefined) return null
+  const fields = Object.entries(form.fields(value as never))
+  const submit = async (given: FormData): Promise<string> => {
+    const wanted = form.value(...fields.map(([label]) => textOf(given, label).trim()))
+    const shown = form.value(...fields.map(([, text]) => text))
+    if (JSON.stringify(wanted) === JSON.stringify(shown)) return 'Nothing was changed'
+    const body: SettingRequest = { name, action: 'set', value: wanted }
+    await change('POST', queueUrl(queue, '/setting'), body)
+    return `Changed ${name}`
+  }
+  const dialog = (
+    <Dialog title={title} action="Save" onSubmit={submit}>
+      {fields.map(([label, text]) => (
+        <Input key={label} label={label} name={label} defaultValue={text} />
+      ))}
+      {form.hint && <p class="muted">{form.hint}</p>}
+    </Dialog>
+  )
+  return (
+    <ChangeButton look="compact" label={`Change ${name}`} onClick={() => openDialog(dialog)}>
+      Change
+    </ChangeButton>
   )
 }
 

@@ -4,7 +4,7 @@ import type { JobDetail, Step } from '../../../src/api/jobs.ts'
 import { Card, type Tone } from '../../components/layout.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
-import { dateTime, duration, timestamp } from '../../lib/format.ts'
+import { dash, dateTime, duration, timestamp } from '../../lib/format.ts'
 import { codeLine, DataBlock, ErrorBlock, isFinished, jobHref } from './job-parts.tsx'
 
 const kinds = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' }
@@ -34,6 +34,7 @@ export function StepTimeline({ job }: { job: JobDetail }) {
       ),
     },
     { title: 'Duration', look: 'number', cell: step => duration(endOf(step) - step.startedAt) },
+    { title: 'Attempts', look: 'number', cell: attemptsText },
     { title: 'Outcome', look: 'fill', cell: step => <Outcome step={step} job={job} /> },
   ]
   return (
@@ -60,6 +61,17 @@ export function StepTimeline({ job }: { job: JobDetail }) {
   )
 }
 
+/** At least this many, because only the last 10 failures are kept. */
+export function stepAttempts({ errors = [], error, isPutOff }: Step): number {
+  return errors.length + Number(error === undefined && !isPutOff)
+}
+
+function attemptsText(step: Step): string {
+  return step.kind === 'run'
+    ? `${stepAttempts(step)}${step.errors?.length === 10 ? '+' : ''}`
+    : dash
+}
+
 function toneOf({ error, endedAt, kind }: Step): Tone {
   if (error !== undefined) return 'bad'
   if (endedAt === undefined) return 'warn'
@@ -68,7 +80,8 @@ function toneOf({ error, endedAt, kind }: Step): Tone {
 
 function Outcome({ step, job }: { step: Step; job: JobDetail }) {
   const { child, endedAt, until, error, value, kind, retryAt } = step
-  const waiting = `Waiting${until === undefined ? '' : ` until ${dateTime(until)}`}`
+  const end = until ?? retryAt
+  const waiting = `${step.isPutOff ? 'Put off' : 'Waiting'}${end ? ` until ${dateTime(end)}` : ''}`
   const unfinished = isFinished(job) ? 'Not finished' : waiting
   // A date would leave no room for the error.
   const next =

@@ -33,7 +33,7 @@ export function StuckNotice({
 }) {
   return (
     <Notice tone={toneOf(stuck)}>
-      <strong>Stuck: {stuck.label}.</strong> <Plain text={stuck.text} maxLength={500} />{' '}
+      <strong>Stuck: {stuck.label}.</strong> <Plain text={stuck.text} maxLength={2_000} />{' '}
       {stuck.remedy}
       {children}
     </Notice>
