@@ -9,6 +9,7 @@ import { type OutputChunk, type Plugin, rolldown } from 'rolldown'
 import { withPlainMembers } from '../plain-members.ts'
 import { repositoryRoot } from '../repository.ts'
 import { bundleBrowserEntry } from './browser-entry.ts'
+import { bundlerGuard, bundlerNotice } from './bundler-guard.ts'
 import { type Package, preload } from './entries.ts'
 import { lazyGroups, withLazyLibraries, yamlModules } from './lazy-libraries.ts'
 import { libraryPatches } from './library-patches.ts'
@@ -78,7 +79,8 @@ export async function bundle(built: Package, directory: string): Promise<OutputC
     write(fileName, optimize(withLazyLibraries(code)))
     if (map !== null) write(`${fileName}.map`, map.toString())
   }
-  write('check-node.js', libraryGuard + pastTsx + tracedFiles(built))
+  write(bundlerNotice.file, bundlerNotice.text)
+  write('check-node.js', libraryGuard + pastTsx + bundlerGuard + tracedFiles(built))
   // The command can be resolved as `klamm/klamm.js`, and exports nothing.
   if ('klamm' in built.programs) write('klamm.d.ts', 'export {}\n')
   if (preload.name in built.modules) write(`${preload.name}.d.ts`, 'export {}\n')

@@ -141,6 +141,17 @@ test('runs in an esbuild bundle that marks klamm as external', async () => {
   expect(await run(directory, node, 'out/service.js')).toEqual(printed('before,after\n'))
 })
 
+test.each(['esbuild', 'rolldown'])('%s names the remedy if klamm is not external', async name => {
+  const command =
+    name === 'esbuild'
+      ? [join(await tool('esbuild', '0.28.2'), 'bin', 'esbuild'), '--bundle']
+      : [node, join(repositoryRoot, 'node_modules', 'rolldown', 'bin', 'cli.mjs')]
+  const [program = '', ...args] = [...command, 'service.cjs', '--platform=node']
+  const { status, stdout, stderr } = await run(await applicationDirectory(), program, ...args)
+  expect(stdout + stderr).toContain('do-not-bundle-klamm--mark-it-as-external')
+  expect(status).toBe(1)
+})
+
 test('runs in a service of a pnpm monorepo after pnpm deploy --prod', async () => {
   const [workspace, deployed] = [temporaryDirectory(), temporaryDirectory()]
   cpSync((await builtPackages()).klamm, join(workspace, 'vendor', 'klamm.tgz'))
