@@ -9,9 +9,16 @@ export interface Faults {
   readonly events: readonly ChartEvent[]
 }
 
+/** GET /api/v1/faults/leaders: the last 100 changes that its requests have seen, newest first. */
+export interface LeaderChanges {
+  /** Such as `orders-0: 2 → 3`. Internal topics are left out. */
+  readonly changes: readonly string[]
+}
+
 export interface FaultyBroker {
   readonly brokerId: number
-  readonly state: 'running' | 'paused' | 'down'
+  /** `waiting`: restarted, but not ready until more of the other brokers run. */
+  readonly state: 'running' | 'starting' | 'waiting' | 'paused' | 'down'
   /** Whether the broker is cut off from the other brokers. Clients can still reach it. */
   readonly isIsolated: boolean
   /**
@@ -24,8 +31,13 @@ export interface FaultyBroker {
 /** `heal` undoes `isolate`: it reconnects the broker to the other brokers. */
 export type FaultAction = 'kill' | 'restart' | 'pause' | 'resume' | 'isolate' | 'heal'
 
-/** POST /api/v1/faults. Responds with the new `Faults`. */
+/** POST /api/v1/faults. Responds with `Injected`. */
 export interface FaultRequest {
   readonly action: FaultAction
   readonly brokerId: number
+}
+
+export interface Injected extends Faults {
+  /** False if the action is still in progress. */
+  readonly isDone: boolean
 }

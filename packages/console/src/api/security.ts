@@ -3,6 +3,12 @@
 
 import type { Page, PageQuery } from './common.ts'
 
+/** GET /api/v1/security: whether the cluster is set up to accept users, and ACLs. */
+export interface Security {
+  readonly users: boolean
+  readonly acls: boolean
+}
+
 /** GET /api/v1/users */
 export type UsersQuery = PageQuery<'name'>
 
@@ -18,17 +24,19 @@ export interface User {
 export interface SetUserRequest {
   readonly name: string
   readonly password: string
+  /** The request is refused if this is true and the user exists, or false and it does not. */
+  readonly isNew: boolean
 }
 
 // DELETE /api/v1/users?name=NAME deletes the user's credentials. Their ACLs remain.
 
-/** GET /api/v1/acls. `search` matches the principal and the resource name. */
+/**
+ * GET /api/v1/acls. `search` matches the principal and the resource name. With `user`, only the
+ * ACLs of that user and of all users are listed.
+ */
 export type AclsQuery = PageQuery<'principal' | 'resourceType' | 'resourceName' | 'operation'>
 
-export interface AclsPage extends Page<Acl> {
-  /** False if the cluster has no authorizer, so that every client may do everything. */
-  readonly isEnforced: boolean
-}
+export type AclsPage = Page<Acl>
 
 /** An ACL. It is the body of POST /api/v1/acls (create) and DELETE /api/v1/acls (delete). */
 export interface Acl {

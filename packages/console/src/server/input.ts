@@ -51,8 +51,17 @@ export async function bodyOf<S extends z.ZodType>(
   return checked(schema, parseJson(await readBody(c, maxBytes), what), what)
 }
 
+/** The limits that a person can exceed in a form. Undefined leaves the message to Zod. */
+function plainLimit(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code !== 'too_big' && issue.code !== 'too_small') return undefined
+  const limit = issue.code === 'too_big' ? `at most ${issue.maximum}` : `at least ${issue.minimum}`
+  if (issue.origin === 'string')
+    return `must have ${limit} characters`.replace(/ 1 characters/, ' 1 character')
+  return typeof issue.input === 'number' && issue.inclusive ? `must be ${limit}` : undefined
+}
+
 export function checked<S extends z.ZodType>(schema: S, input: unknown, what: string): z.output<S> {
-  const { data, error } = schema.safeParse(input, { reportInput: true })
+  const { data, error } = schema.safeParse(input, { reportInput: true, error: plainLimit })
   if (error === undefined) return data
   const [issue] = error.issues
   const name = issue?.path.join('.') || what

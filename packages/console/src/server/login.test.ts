@@ -77,7 +77,6 @@ test("a login's cookies, which other ports of the host receive, do not open it",
 test("a user's ACLs apply to lists, records, metrics and faults, and changes are audited", async () => {
   expect((await root.post('/acls', acl)).status).toBe(201)
   expect(await root.get('/acls', { search: 'BOB' })).toMatchObject({
-    isEnforced: true,
     items: [acl],
   })
   const bob = await visitor()
@@ -151,7 +150,9 @@ test("a user's ACLs apply to counting, exporting and changing jobs, and changes 
 
 test('a deleted user is logged out', async () => {
   const name = '../carol <b>'
-  expect((await root.request('PUT', '/users', { name, password: 'p' })).status).toBe(200)
+  expect((await root.request('PUT', '/users', { name, password: 'p', isNew: true })).status).toBe(
+    200,
+  )
   const mechanisms = ['scram-sha-256', 'scram-sha-512']
   expect((await root.get('/users', { search: 'carol' })).items).toEqual([{ name, mechanisms }])
   await root.post('/acls', { ...acl, principal: `User:${name}`, operation: 'read' })
@@ -166,7 +167,7 @@ test('a deleted user is logged out', async () => {
 })
 
 test('a visitor who changes their own password is logged out, also where a cache responds', async () => {
-  await root.request('PUT', '/users', { name: 'dan', password: 'old' })
+  await root.request('PUT', '/users', { name: 'dan', password: 'old', isNew: true })
   const resource = { resourceType: 'cluster', resourceName: 'kafka-cluster' }
   await root.post('/acls', { ...acl, ...resource, principal: 'User:dan', operation: 'alter' })
   const kafka = { brokers: cluster.bootstrapServers }
@@ -174,7 +175,9 @@ test('a visitor who changes their own password is logged out, also where a cache
   const other = await visitor()
   await Promise.all([logIn(dan, 'dan', 'old'), logIn(other, 'dan', 'old')])
   await other.get('/series')
-  expect((await dan.request('PUT', '/users', { name: 'dan', password: 'new' })).status).toBe(200)
+  expect(
+    (await dan.request('PUT', '/users', { name: 'dan', password: 'new', isNew: false })).status,
+  ).toBe(200)
   const code = async () => (await other.request('GET', '/series')).body.error?.code
   await expect.poll(code, { timeout: 20_000 }).toBe('LOGIN_REQUIRED')
   expect((await logIn(other, 'dan', 'old')).status).toBe(401)
@@ -231,11 +234,13 @@ test("a cluster with ACLs but no passwords requires login: false to use the owne
   })
   expect(() => createConsole({ cluster: other })).toThrow('login: false')
   await using web = await testConsole({ cluster: other, login: false })
-  expect(await web.get('/acls')).toMatchObject({ isEnforced: true })
+  expect(await web.get('/acls')).toMatchObject({ total: 0 })
+  expect(await web.get('/security')).toEqual({ users: true, acls: true })
   await using refusing = await testConsole({ broker: other })
   await expect(refusing.get('/topics')).rejects.toThrow(/403 .*set login: false/)
   await using allowed = await testConsole({ broker: other, login: false })
-  expect(await allowed.get('/acls')).toMatchObject({ isEnforced: true })
+  expect(await allowed.get('/acls')).toMatchObject({ total: 0 })
+  expect(await allowed.get('/security')).toEqual({ users: true, acls: true })
 })
 
 test('a console without a login stops serving when ACLs are turned on', async () => {

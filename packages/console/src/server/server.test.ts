@@ -479,6 +479,7 @@ describe('the overview', () => {
     expect(await own.post('/faults', { action: 'kill', brokerId: 1 })).toMatchObject(
       failure(403, 'FORBIDDEN'),
     )
-    expect(await own.get('/acls')).toMatchObject({ isEnforced: false, total: 0 })
+    expect(await own.get('/acls')).toMatchObject({ total: 0 })
+    expect(await own.get('/security')).toEqual({ users: false, acls: false })
   })
 })

@@ -2,7 +2,7 @@
 // exactly what was previewed. Editing the form discards the preview.
 
 import type { ComponentChildren } from 'preact'
-import { useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { session } from '../lib/api.ts'
 import { plural } from '../lib/format.ts'
 import { Dialog, stayOpen } from './dialog.tsx'
@@ -25,6 +25,9 @@ export function PreviewedDialog<P>(props: PreviewedProps<P>) {
   const { title, action, load, show, canApply, apply, children } = props
   const [preview, setPreview] = useState<P | undefined>(undefined)
   const edits = useRef(0)
+  const shown = useRef<HTMLDivElement>(null)
+  // The focus leaves the submit button, so that a second Enter does not confirm the preview unread.
+  useLayoutEffect(() => shown.current?.focus(), [preview])
   const discard = (): void => {
     edits.current += 1
     setPreview(undefined)
@@ -45,13 +48,21 @@ export function PreviewedDialog<P>(props: PreviewedProps<P>) {
       canSubmit={preview === undefined || (canApply(preview) && !session.value?.isReadOnly)}
       onSubmit={submit}
     >
-      <div class="stack" onInput={discard}>
+      <div
+        class="stack"
+        onInput={discard}
+        onKeyDown={event => {
+          if (preview !== undefined && event.key === 'Enter') event.preventDefault()
+        }}
+      >
         {children}
       </div>
       {preview === undefined ? (
         <p class="muted">Nothing changes until you have seen the preview and confirmed it.</p>
       ) : (
-        show(preview, discard)
+        <div ref={shown} class="stack" tabIndex={-1}>
+          {show(preview, discard)}
+        </div>
       )}
     </Dialog>
   )

@@ -94,6 +94,8 @@ function ConfigDialog({ path, ownSource, config }: Owner & { config: Config }) {
   const { name, value, source, documentation } = config
   const [isReset, setReset] = useState(false)
   const save = async (form: FormData): Promise<string> => {
+    // Saving an inherited value would override the default from then on.
+    if (!isReset && textOf(form, 'value') === (value ?? '')) return 'Nothing was changed'
     const body: AlterTopicRequest & AlterBrokerRequest = {
       configs: { [name]: isReset ? null : textOf(form, 'value') },
     }
@@ -113,6 +115,7 @@ function ConfigDialog({ path, ownSource, config }: Owner & { config: Config }) {
         type={config.isSensitive ? 'password' : 'text'}
         required={config.isSensitive}
         defaultValue={value ?? ''}
+        hint={name.endsWith('.ms') ? 'In ms, or a duration such as 30s or 7d.' : undefined}
         disabled={isReset}
       />
       {ownSource === 'dynamic-broker' && <p class="muted small">This changes only this broker.</p>}

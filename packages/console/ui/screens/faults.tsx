@@ -1,7 +1,14 @@
 // The fault injection page, where a user kills, pauses and isolates the brokers of a development
 // cluster. Charts beside the controls show the effect.
 
-import type { FaultAction, FaultRequest, Faults, FaultyBroker } from '../../src/api/faults.ts'
+import type {
+  FaultAction,
+  FaultRequest,
+  Faults,
+  FaultyBroker,
+  Injected,
+  LeaderChanges,
+} from '../../src/api/faults.ts'
 import type { Overview } from '../../src/api/overview.ts'
 import { ChangeButton } from '../components/button.tsx'
 import { Dialog, openDialog } from '../components/dialog.tsx'
@@ -39,7 +46,13 @@ const actions: Readonly<Record<FaultAction, { label: string; done: string; warni
   heal: { label: 'Heal', done: 'Reconnected' },
 }
 
-const stateTones = { running: 'good', paused: 'warn', down: 'bad' } as const
+const stateTones = {
+  running: 'good',
+  starting: 'info',
+  waiting: 'warn',
+  paused: 'warn',
+  down: 'bad',
+} as const
 
 const columns: readonly Column<FaultyBroker>[] = [
   { title: 'Broker', cell: ({ brokerId }) => brokerId },
@@ -47,7 +60,9 @@ const columns: readonly Column<FaultyBroker>[] = [
     title: 'State',
     cell: ({ state, isIsolated }) => (
       <span class="chips">
-        <Badge tone={stateTones[state]}>{state}</Badge>
+        <Badge tone={stateTones[state]}>
+          {state === 'waiting' ? 'waits for a majority' : state}
+        </Badge>
         {isIsolated && <Badge tone="warn">isolated</Badge>}
       </span>
     ),
@@ -99,8 +114,26 @@ function FaultControls() {
         )}
       </Loaded>
       {health && <HealthNotice health={health} />}
+      <Leaders />
       <ClusterCharts />
     </>
+  )
+}
+
+function Leaders() {
+  return (
+    <Card title="Leader changes">
+      <Loaded from={useApi<LeaderChanges>(apiUrl('faults/leaders'), 2_000)}>
+        {({ changes }) => (
+          <ol class="history">
+            {changes.length === 0 && <li class="muted">No leader has changed yet.</li>}
+            {changes.map((text, i) => (
+              <li key={i}>{text}</li>
+            ))}
+          </ol>
+        )}
+      </Loaded>
+    </Card>
   )
 }
 
@@ -128,8 +161,8 @@ function FaultButton(fault: FaultRequest) {
   const { label, done, warning } = actions[fault.action]
   const title = `${label} broker ${fault.brokerId}`
   const inject = async (): Promise<string> => {
-    await change('POST', apiUrl('faults'), fault)
-    return `${done} broker ${fault.brokerId}`
+    const { isDone } = await change<Injected>('POST', apiUrl('faults'), fault)
+    return isDone ? `${done} broker ${fault.brokerId}` : `${title}: not finished yet`
   }
   const onClick = (): void => {
     if (warning === undefined) {

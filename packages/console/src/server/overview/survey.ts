@@ -76,9 +76,9 @@ interface Probe {
 
 const lastKnown = (): { brokers: readonly BrokerDescription[] } => ({ brokers: [] })
 
-/** Returns the state of the cluster. The result is cached for one second. */
-export function surveyOf(user: UserContext): Promise<Survey> {
-  return user.cached('survey', 1_000, async () => {
+/** Returns the state of the cluster. A cached result is at most `maxAgeMs` old. */
+export function surveyOf(user: UserContext, maxAgeMs = 1_000): Promise<Survey> {
+  return user.cached('survey', maxAgeMs, async () => {
     const known = user.state(lastKnown)
     try {
       const found = await survey(user)

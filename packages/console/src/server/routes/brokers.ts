@@ -7,7 +7,7 @@ import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import type { BrokerDetail, BrokerReplica, LogDirectory } from '../../api/brokers.ts'
 import type { Configs } from '../../api/topics.ts'
-import { configName, configsOf, configValue } from '../configs.ts'
+import { configChanges, configsOf } from '../configs.ts'
 import type { ConsoleEnv } from '../context.ts'
 import { bodyOf, checked, integerParameter } from '../input.ts'
 import { shownDisk, zonesOf } from '../overview/overview.ts'
@@ -15,7 +15,7 @@ import { type Survey, surveyOf } from '../overview/survey.ts'
 import { pageOf, partitionKey } from '../paging.ts'
 import { logDirsOf } from '../topics.ts'
 
-const alterBroker = z.strictObject({ configs: z.record(configName, configValue.nullable()) })
+const alterBroker = z.strictObject({ configs: configChanges })
 
 const roles: readonly BrokerReplica['role'][] = ['offline', 'out of sync', 'leader', 'follower']
 

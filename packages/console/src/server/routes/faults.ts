@@ -5,12 +5,20 @@ import type { Cluster, Fault } from '@klamm/cluster'
 import { ApiError } from '@klamm/http/errors'
 import { Hono } from 'hono'
 import { z } from 'zod'
-import type { FaultAction, FaultRequest, Faults, FaultyBroker } from '../../api/faults.ts'
+import type {
+  FaultAction,
+  FaultRequest,
+  Faults,
+  FaultyBroker,
+  Injected,
+  LeaderChanges,
+} from '../../api/faults.ts'
 import type { ChartEvent } from '../../api/overview.ts'
 import type { ConsoleEnv, UserContext } from '../context.ts'
 import { bodyOf } from '../input.ts'
 import { optionalTimeoutMs } from '../limits.ts'
 import type { Settings } from '../options.ts'
+import { surveyOf } from '../overview/survey.ts'
 import { permissionsOf } from '../permissions.ts'
 
 const maxEvents = 100
@@ -42,10 +50,18 @@ export function faultRoutes(settings: Settings, events: ChartEvent[], log: Logge
       const { brokers } = await injectorFor(c.var.context)
       return c.json({ brokers, events } satisfies Faults)
     })
+    .get('/faults/leaders', async c => {
+      await injectorFor(c.var.context)
+      return c.json(await leaderChanges(c.var.context))
+    })
     .post('/faults', async c => {
       const { clock } = c.var.context
       const allowed = await injectorFor(c.var.context)
       const { action, brokerId } = await bodyOf(c, request)
+      if (['kill', 'pause', 'isolate'].includes(action)) {
+        // Note the leaders first: they can change before the page's next request.
+        await waitAtMost(leaderChanges(c.var.context, 0), clock, optionalTimeoutMs)
+      }
       allowed.check(action, brokerId)
       const label = `${action} broker ${brokerId}`
       events.push({ time: clock.wallMs(), label })
@@ -54,9 +70,33 @@ export function faultRoutes(settings: Settings, events: ChartEvent[], log: Logge
       done.catch((error: unknown) => log.warn(`the console failed to ${label}`, { error }))
       // Limit the wait: a restart finishes only once the controller quorum is available, and for
       // that the user may have to restart other brokers first.
-      await waitAtMost(done, clock, optionalTimeoutMs)
-      return c.json({ brokers: allowed.brokers, events } satisfies Faults)
+      const isDone = await waitAtMost(
+        done.then(() => true),
+        clock,
+        optionalTimeoutMs,
+        () => false,
+      )
+      return c.json({ brokers: allowed.brokers, events, isDone } satisfies Injected)
     })
+}
+
+const noLeaders = () => ({ leaders: new Map<string, number | 'none'>(), changes: [] as string[] })
+
+async function leaderChanges(user: UserContext, maxAgeMs?: number): Promise<LeaderChanges> {
+  const seen = user.state(noLeaders)
+  const { topics, failure } = await surveyOf(user, maxAgeMs)
+  const before = seen.leaders
+  if (failure === undefined) seen.leaders = new Map()
+  for (const { name, partitions } of topics.filter(each => !each.isInternal)) {
+    for (const { partitionIndex, leaderId } of partitions) {
+      const key = `${name}-${partitionIndex}`
+      const [from, to] = [before.get(key), leaderId < 0 ? 'none' : leaderId] as const
+      if (from !== undefined && from !== to) seen.changes.push(`${key}: ${from} → ${to}`)
+      seen.leaders.set(key, to)
+    }
+  }
+  seen.changes = seen.changes.slice(-maxEvents)
+  return { changes: seen.changes.toReversed() }
 }
 
 class Injector {
@@ -64,7 +104,7 @@ class Injector {
   readonly #paused = new Set<number>()
   readonly #isolations = new Map<number, Promise<Fault>>()
   /** Brokers that are being killed or started, and cannot be started again yet. */
-  readonly #busy = new Map<number, object>()
+  readonly #busy = new Map<number, { readonly action: FaultAction }>()
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
@@ -73,10 +113,11 @@ class Injector {
   get brokers(): FaultyBroker[] {
     const running = new Set(this.#cluster.brokers.map(({ brokerId }) => brokerId))
     const canPause = !isInline(this.#cluster)
+    const starting = running.size * 2 > this.#cluster.brokerIds.length ? 'starting' : 'waiting'
     return this.#cluster.brokerIds.map(brokerId => {
       if (!running.has(brokerId)) this.#paused.delete(brokerId)
-      const isPaused = this.#paused.has(brokerId)
-      const state = running.has(brokerId) ? (isPaused ? 'paused' : 'running') : 'down'
+      const up = this.#busy.get(brokerId)?.action === 'restart' ? starting : 'running'
+      const state = running.has(brokerId) ? (this.#paused.has(brokerId) ? 'paused' : up) : 'down'
       const isIsolated = this.#cluster.faults.of(brokerId).link.isCut
       const possible: Record<FaultAction, boolean> = {
         kill: state !== 'down',
@@ -104,7 +145,7 @@ class Injector {
   async inject(action: FaultAction, brokerId: number): Promise<void> {
     const cluster = this.#cluster
     if (action === 'kill' || action === 'restart') {
-      const own = {}
+      const own = { action }
       this.#busy.set(brokerId, own)
       await cluster[action](brokerId).finally(() => {
         if (this.#busy.get(brokerId) === own) this.#busy.delete(brokerId)

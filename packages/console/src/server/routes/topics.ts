@@ -21,7 +21,7 @@ import type {
   TopicDetail,
   TopicsPage,
 } from '../../api/topics.ts'
-import { configName, configsOf, configValue } from '../configs.ts'
+import { configChanges, configsOf, newConfigs } from '../configs.ts'
 import type { ConsoleEnv, RequestContext } from '../context.ts'
 import { bodyOf, defaultFlagParameter, flagParameter, queryOf } from '../input.ts'
 import { matching, pageOf, sortedColumn } from '../paging.ts'
@@ -59,12 +59,12 @@ const createTopic = z.strictObject({
   name: z.string(),
   partitions: count.optional(),
   replicationFactor: count.max(2 ** 15 - 1).optional(),
-  configs: z.record(configName, configValue).optional(),
+  configs: newConfigs.optional(),
 })
 
 const alterTopic = z.strictObject({
   partitions: count.optional(),
-  configs: z.record(configName, configValue.nullable()).default({}),
+  configs: configChanges.default({}),
 })
 
 export const topicRoutes = new Hono<ConsoleEnv>()

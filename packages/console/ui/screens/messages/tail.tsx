@@ -1,6 +1,7 @@
 // The live tail, which shows new messages with the newest on top. Pausing freezes the displayed
 // rows, but the stream keeps receiving messages.
 
+import { Fragment } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Message, TailEvents } from '../../../src/api/messages.ts'
 import { Button } from '../../components/button.tsx'
@@ -24,6 +25,8 @@ interface TailState {
   readonly rows: readonly Message[]
   readonly received: number
   readonly skipped: number
+  /** The value of `received` at each restart, newest first. A restart does not catch up. */
+  readonly gaps: readonly number[]
   readonly heldBack?: string | undefined
   readonly status: 'connecting' | 'live' | TailEvents['end']['stoppedBy'] | Error
 }
@@ -33,6 +36,7 @@ function useTail(url: string): { state: TailState; restart: () => void } {
     rows: [],
     received: 0,
     skipped: 0,
+    gaps: [],
     status: 'connecting',
   })
   const [attempt, setAttempt] = useState(0)
@@ -58,6 +62,7 @@ function useTail(url: string): { state: TailState; restart: () => void } {
     })
     on('messages', ({ items, skipped, heldBack }) =>
       setState(last => ({
+        ...last,
         rows: [...items.toReversed(), ...last.rows].slice(0, maxRows),
         received: last.received + items.length,
         skipped: skippedBefore + skipped,
@@ -77,7 +82,10 @@ function useTail(url: string): { state: TailState; restart: () => void } {
     }
   }, [url, attempt])
   const restart = (): void => {
-    setState(last => ({ ...last, status: 'connecting' }))
+    setState(last => {
+      const gaps = [...new Set([last.received, ...last.gaps])].slice(0, maxRows)
+      return { ...last, gaps, status: 'connecting' }
+    })
     setAttempt(attempt + 1)
   }
   return { state, restart }
@@ -125,12 +133,30 @@ export function Tail({ topic, url }: { topic: string; url: string }) {
           The live tail stopped at its {status === 'time' ? 'time' : 'size'} limit.
         </Notice>
       )}
-      {rows.length > 0 && <MessageTable topic={topic} messages={rows} />}
+      <Rows topic={topic} state={shown.current} />
       {rows.length === 0 && status === 'live' && (
         <Empty title="Waiting for new messages">They appear here as they are produced.</Empty>
       )}
     </>
   )
+}
+
+function Rows({ topic, state: { rows, received, gaps } }: { topic: string; state: TailState }) {
+  const starts = [0, ...gaps.map(at => received - at).filter(start => start <= rows.length)]
+  return starts.map((start, i) => {
+    const messages = rows.slice(start, starts[i + 1])
+    return (
+      <Fragment key={gaps[i] ?? 'first'}>
+        {i > 0 && (
+          <Notice tone="warn">
+            Any messages that arrived while the live tail was stopped are missing here. Leave the
+            live tail to see them.
+          </Notice>
+        )}
+        {messages.length > 0 && <MessageTable topic={topic} messages={messages} />}
+      </Fragment>
+    )
+  })
 }
 
 function TailStatus({ status, isPaused }: { status: TailState['status']; isPaused: boolean }) {

@@ -120,6 +120,10 @@ export function QuotasTab() {
   )
 }
 
+function limitsFor(isIp: boolean): typeof limits {
+  return limits.filter(({ name }) => (name === 'connection_creation_rate') === isIp)
+}
+
 function alter(body: AlterQuotaRequest): Promise<unknown> {
   return change('PATCH', apiUrl('quotas'), body)
 }
@@ -128,16 +132,16 @@ function alter(body: AlterQuotaRequest): Promise<unknown> {
 function QuotaDialog({ quota }: { quota?: Quota }) {
   const [kind, setKind] = useState<keyof typeof kinds>('user')
   const named = quota ? [] : (kind.split(' ') as (keyof QuotaEntity)[])
-  const isIp = quota ? quota.entity.ip !== undefined : kind === 'ip'
-  const shown = limits.filter(({ name }) => (name === 'connection_creation_rate') === isIp)
+  const shown = limitsFor(quota ? quota.entity.ip !== undefined : kind === 'ip')
   const save = async (form: FormData): Promise<string> => {
     const entity =
       quota?.entity ?? Object.fromEntries(named.map(part => [part, textOf(form, part) || null]))
-    // A new quota removes nothing, in case its entity already has limits.
+    // Only edited fields are sent, because the others may be out of date.
     const values = shown
       .map(({ name }) => [name, textOf(form, name)] as const)
-      .filter(([name, text]) => text !== '' || quota?.limits[name] !== undefined)
+      .filter(([name, text]) => text !== `${quota?.limits[name] ?? ''}`)
       .map(([name, text]) => [name, text === '' ? null : Number(text)] as const)
+    if (values.length === 0 && quota) return 'Nothing was changed'
     if (values.length === 0) throw new Error('Enter at least one limit.')
     await alter({ entity, limits: Object.fromEntries(values) })
     return `Saved the quota of ${describe(entity)}`
@@ -181,9 +185,10 @@ function QuotaDialog({ quota }: { quota?: Quota }) {
   )
 }
 
-function DeleteQuotaDialog({ quota: { entity, limits } }: { quota: Quota }) {
+function DeleteQuotaDialog({ quota: { entity } }: { quota: Quota }) {
   const remove = async (): Promise<string> => {
-    await alter({ entity, limits: Object.fromEntries(Object.keys(limits).map(key => [key, null])) })
+    const all = limitsFor(entity.ip !== undefined)
+    await alter({ entity, limits: Object.fromEntries(all.map(({ name }) => [name, null])) })
     return `Deleted the quota of ${describe(entity)}`
   }
   return (

@@ -2,7 +2,7 @@
 
 import { useState } from 'preact/hooks'
 import type { Acl, AclsPage } from '../../../src/api/security.ts'
-import { ChangeButton } from '../../components/button.tsx'
+import { Button, ChangeButton } from '../../components/button.tsx'
 import { Dialog, openDialog } from '../../components/dialog.tsx'
 import { Input, Select } from '../../components/fields.tsx'
 import { Badge } from '../../components/layout.tsx'
@@ -12,6 +12,7 @@ import type { Column } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
 import { apiUrl, change } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
+import { setQuery, useRoute } from '../../lib/router.ts'
 import { visible } from '../../lib/visible.ts'
 
 const resourceTypes: Readonly<Record<Acl['resourceType'], string>> = {
@@ -112,13 +113,24 @@ const columns: readonly Column<Acl>[] = [
 ]
 
 export function AclsTab() {
-  const acls = usePage<AclsPage>('acls')
+  const user = useRoute().query.get('user') ?? undefined
+  const acls = usePage<AclsPage>('acls', { user })
   return (
     <>
-      {acls.data?.isEnforced === false && (
-        <Notice tone="warn">
-          This cluster has no authorizer, so all operations are allowed. To enforce ACLs, start the
-          cluster with users.
+      {user !== undefined && (
+        <Notice
+          tone="info"
+          action={
+            <Button look="compact" onClick={() => setQuery({ user: undefined, page: undefined })}>
+              Show all
+            </Button>
+          }
+        >
+          Only the ACLs that apply to{' '}
+          <strong>
+            <Plain text={user} />
+          </strong>{' '}
+          are listed.
         </Notice>
       )}
       <PagedList
@@ -129,8 +141,7 @@ export function AclsTab() {
         rowKey={acl => JSON.stringify(acl)}
         empty={
           <Empty title="No ACLs">
-            An ACL allows or denies a user an operation on a topic, a group or the cluster. Add one
-            with the button above.
+            An ACL allows or denies a user an operation on a topic, a group or the cluster.
           </Empty>
         }
       />

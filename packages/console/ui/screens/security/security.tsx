@@ -1,37 +1,48 @@
 // The cluster's SCRAM users and its ACLs.
 
-import type { SetUserRequest, User, UsersPage } from '../../../src/api/security.ts'
+import type { Security, SetUserRequest, User, UsersPage } from '../../../src/api/security.ts'
 import { ChangeButton } from '../../components/button.tsx'
 import { Dialog, openDialog } from '../../components/dialog.tsx'
 import { Input } from '../../components/fields.tsx'
 import { Badge, PageHeader, Tabs, tabOf } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
-import { Empty } from '../../components/states.tsx'
+import { Empty, Notice } from '../../components/states.tsx'
 import type { Column } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
 import { apiUrl, change } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
 import { href } from '../../lib/route.ts'
 import { useRoute } from '../../lib/router.ts'
+import { useApi } from '../../lib/use-api.ts'
 import { visible } from '../../lib/visible.ts'
 import { AclDialog, AclsTab } from './acls.tsx'
 
 const tabs = { users: 'Users', acls: 'ACLs' }
 
 export function SecurityScreen() {
-  const isUsers = tabOf(useRoute(), tabs) === 'users'
+  const tab = tabOf(useRoute(), tabs)
+  const isUsers = tab === 'users'
+  const isOff = useApi<Security>(apiUrl('security')).data?.[tab] === false
   return (
     <>
       <PageHeader title="Users and ACLs">
         <ChangeButton
           look="primary"
           icon="plus"
+          disabled={isOff}
           onClick={() => openDialog(isUsers ? <UserDialog /> : <AclDialog />)}
         >
           {isUsers ? 'Add user' : 'Add ACL'}
         </ChangeButton>
       </PageHeader>
       <Tabs tabs={tabs} />
+      {isOff && (
+        <Notice tone="warn">
+          This cluster has no authorizer, so every client may do everything. To add users and ACLs,
+          start it with a file of <code>name:password</code> lines, as in{' '}
+          <code>npm start -- --users users.txt</code> or <code>klamm up --users users.txt</code>.
+        </Notice>
+      )}
       {isUsers ? <UsersTab /> : <AclsTab />}
     </>
   )
@@ -61,10 +72,7 @@ const columns: readonly Column<User>[] = [
     look: 'actions',
     cell: ({ name }) => (
       <>
-        <a
-          class="button compact"
-          href={href(['security'], { tab: 'acls', search: `User:${name}` })}
-        >
+        <a class="button compact" href={href(['security'], { tab: 'acls', user: name })}>
           Show ACLs
         </a>
         <ChangeButton
@@ -95,9 +103,7 @@ function UsersTab() {
       columns={columns}
       rowKey={({ name }) => name}
       empty={
-        <Empty title="No SCRAM users">
-          Add one with the button above. Clients use SCRAM users to log in on SASL listeners.
-        </Empty>
+        <Empty title="No SCRAM users">Clients use SCRAM users to log in on SASL listeners.</Empty>
       }
     />
   )
@@ -109,10 +115,11 @@ function UserDialog({ name }: { name?: string }) {
     const user: SetUserRequest = {
       name: name ?? textOf(form, 'name'),
       password: textOf(form, 'password'),
+      isNew: name === undefined,
     }
     if (user.password !== textOf(form, 'repeated')) throw new Error('The passwords do not match.')
     await change('PUT', apiUrl('users'), user)
-    return name === undefined ? `Saved user ${user.name}` : `Changed the password of ${name}`
+    return name === undefined ? `Added user ${user.name}` : `Changed the password of ${name}`
   }
   const password = { type: 'password', autocomplete: 'new-password', required: true } as const
   return (
@@ -122,12 +129,7 @@ function UserDialog({ name }: { name?: string }) {
       onSubmit={save}
     >
       {name === undefined ? (
-        <Input
-          label="Name"
-          name="name"
-          required
-          hint="If this user exists, its password is replaced."
-        />
+        <Input label="Name" name="name" required />
       ) : (
         <p>
           Clients of{' '}

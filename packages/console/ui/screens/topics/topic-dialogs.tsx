@@ -41,7 +41,7 @@ export function CreateTopicDialog() {
         label="Configs"
         name="configs"
         rows={3}
-        placeholder={'retention.ms=86400000\ncleanup.policy=compact'}
+        placeholder={'retention.ms=7d\ncleanup.policy=compact'}
         hint="Optional. One name=value on each line."
       />
     </Dialog>
