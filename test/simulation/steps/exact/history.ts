@@ -63,6 +63,8 @@ export class History {
   isInterrupted = false
   /** The replay of a failed attempt, which is no run of the job, has called a step's function. */
   hasRehearsedCall = false
+  /** The steps that the latest call of the handler has begun. A rehearsal can hold the job too. */
+  lastBegun: readonly string[] = []
 
   constructor(id: string, program: Program) {
     this.id = id

@@ -127,7 +127,10 @@ export class Service {
     const rehearses = this.#rehearsed.has(job)
     const given = { attemptsMade: job.attemptsMade, lacksSteps, renames }
     const run = rehearses ? { ...given, number: 0, events: [] } : history.start(given)
+    const begun: string[] = []
+    history.lastBegun = begun
     const note = (note: Note): void => {
+      if (note.is === 'begin') begun.push(note.name ?? '')
       if (note.is === 'call' && rehearses) history.hasRehearsedCall = true
       if (!this.#isKilled && !rehearses) this.#outside.note(history, run, note)
     }

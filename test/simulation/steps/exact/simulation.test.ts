@@ -3,6 +3,7 @@
 import { seeds } from '@klamm/base/testing'
 import { test } from 'vitest'
 import type { Violation } from '../../violation.ts'
+import type { Part } from './programs.ts'
 import { type Scenario, scenarioOf, shrink } from './scenario.ts'
 import { simulateExact } from './simulation.ts'
 
@@ -34,4 +35,18 @@ test('a value is not repeated if the await before it ends in the turn of a later
   const program = { parts, onError: 'retry', dies: false, cancelAt: undefined } as const
   const programs = Array.from({ length: 20 }, (_, i) => [`job-${i}`, program] as const)
   await simulateExact({ ...scenarioOf(1), programs, interruptions: [] })
+})
+
+test('a job that a rehearsal holds for an added step finishes once that is listed', async () => {
+  const run = (name: string, fails = 0): Part => ({ is: 'run', name, ms: 5, fails })
+  const cleanup: Part = { is: 'finally', name: 'finally1', parts: [run('s2', 1), run('s3')] }
+  const parts: Part[] = [
+    { is: 'changed', name: 'changed4', parts: [run('added4'), run('s5')] },
+    // With parallel branches, the failed attempt is rehearsed before every later run.
+    { is: 'all', name: 'all6', parts: [cleanup, run('s7')] },
+    { is: 'event', name: 'deployed' },
+  ]
+  const program = { parts, onError: 'retry', dies: false, cancelAt: undefined } as const
+  const programs = [['job-0', program]] as const
+  await simulateExact({ ...scenarioOf(1), programs, interruptions: [], changeMs: 5_000 })
 })

@@ -208,7 +208,7 @@ class Site implements Surroundings {
       history.must('EXACT-6', held !== undefined, `the job stays ${state}, and is not held`)
       const { step = '', reason } = held ?? {}
       // A step that was added keeps the handler from the stored ones after it.
-      const isAdded = history.runs.at(-1)?.events.some(({ name }) => changeOf(name) === 'added')
+      const isAdded = history.lastBegun.some(name => changeOf(name) === 'added')
       const isRight = isAdded || (reason === 'missing' && changeOf(step) === 'unlisted')
       history.must('EXACT-6', isRight, `the job is held for the ${reason} step ${step}`)
       const { jobs = 0, steps = [] } = summary.held ?? {}
