@@ -3,7 +3,7 @@
 import { seeds } from '@klamm/base/testing'
 import { test } from 'vitest'
 import type { Violation } from '../../violation.ts'
-import type { Part } from './programs.ts'
+import type { Group, Part } from './programs.ts'
 import { type Scenario, scenarioOf, shrink } from './scenario.ts'
 import { simulateExact } from './simulation.ts'
 
@@ -49,4 +49,17 @@ test('a job that a rehearsal holds for an added step finishes once that is liste
   const program = { parts, onError: 'retry', dies: false, cancelAt: undefined } as const
   const programs = [['job-0', program]] as const
   await simulateExact({ ...scenarioOf(1), programs, interruptions: [], changeMs: 5_000 })
+})
+
+test('a race keeps its winner in a retry while a step of another branch is held back', async () => {
+  const rival = (name: string): Part => ({ is: 'sleep', name, ms: 5, awaits: 'short' })
+  const group = (is: Group['is'], name: string, ...parts: Part[]): Part => ({ is, name, parts })
+  const failure = group('keep', 'keep1', { is: 'run', name: 's2', ms: 5, fails: 1 })
+  const race = group('race', 'race3', rival('s4'), rival('s5'))
+  const decision = group('sequence', 'sequence6', race, { is: 'sleep', name: 's7', ms: 5 })
+  const branch = group('sequence', 'sequence8', failure, decision)
+  const parts = [group('all', 'all9', branch, { is: 'run', name: 's10', ms: 120, fails: 0 })]
+  const program = { parts, onError: 'retry', dies: false, cancelAt: undefined } as const
+  const programs = Array.from({ length: 60 }, (_, i) => [`job-${i}`, program] as const)
+  await simulateExact({ ...scenarioOf(1), programs, interruptions: [], changeMs: 150_000 })
 })

@@ -428,6 +428,7 @@ export class RunMachine<C extends Call> {
   timedOut(): StepHold | 'skipped' | undefined {
     const { heldBack, retries } = this.replay
     if (heldBack !== undefined && retries !== undefined && this.#hold === undefined) {
+      if (this.replay.allowPassing()) return 'skipped'
       const { holder, end } = heldBack
       if (retries.hasLostTo(holder, end))
         return this.isBusy ? undefined : { step: holder.name, reason: 'missing' }

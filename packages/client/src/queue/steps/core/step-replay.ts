@@ -41,6 +41,8 @@ export class StepReplay<Call> {
   /** The ends that the handler is waiting for. The next one is last. */
   readonly #ready: (readonly [JobStep, Call])[] = []
   #isSorted = true
+  /** The winner of a race that has had the ordinary wait, after which ends may pass its rival. */
+  #overdue: JobStep | undefined
   /** The stored steps that the handler may or may not begin, and has not. */
   readonly #movable: Set<JobStep | undefined> | undefined
 
@@ -151,7 +153,22 @@ export class StepReplay<Call> {
   /** Set if the next end may have lost a race: how much longer it waits for the winner. */
   get waitForWinnerMs(): number | undefined {
     const { heldBack } = this
-    return heldBack && this.retries?.waitForWinnerMs(heldBack.holder, heldBack.end)
+    if (heldBack === undefined || this.#wouldPass) return undefined
+    return this.retries?.waitForWinnerMs(heldBack.holder, heldBack.end)
+  }
+
+  /** Call after the ordinary wait. Returns true if that lets an end pass the one that is held. */
+  allowPassing(): boolean {
+    if (!this.#wouldPass) return false
+    this.#overdue = this.heldBack?.holder
+    return true
+  }
+
+  /** An end that could pass may be another rival of the winner, so it gets the ordinary wait. */
+  get #wouldPass(): boolean {
+    const { heldBack } = this
+    if (heldBack === undefined || heldBack.holder === this.#overdue) return false
+    return this.retries?.passing(heldBack.end, this.#ready) !== undefined
   }
 
   /** The search for renamed steps comes first, and keeps to the stored order. */
@@ -169,7 +186,8 @@ export class StepReplay<Call> {
     }
     const limit = this.missing?.after ?? Number.POSITIVE_INFINITY
     if (place > limit) return undefined
-    const passing = next && retries?.passing(next[0], this.#ready)
+    if (!next || !this.#overdue || retries?.holderOf(next[0]) !== this.#overdue) return next
+    const passing = retries.passing(next[0], this.#ready)
     return passing !== undefined && (passing[0].order ?? 0) <= limit ? passing : next
   }
 
