@@ -38,7 +38,8 @@ const dialog = () => page.getByRole('dialog')
 const press = (name: string) =>
   page.getByRole('button', { name, exact: true, disabled: false }).press('Enter')
 const eventually = <T>(read: () => Promise<T>) => expect.poll(read, patiently)
-const shown = (selector = 'main') => eventually(() => page.locator(selector).innerText())
+const shown = (selector = 'main') =>
+  eventually(async () => (await page.locator(selector).allInnerTexts()).join('\n'))
 const rows = (table: string) =>
   eventually(() => page.locator(`table[aria-label="${table}"] > tbody > tr`).allInnerTexts())
 

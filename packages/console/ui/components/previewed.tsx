@@ -48,6 +48,7 @@ export function PreviewedDialog<P>(props: PreviewedProps<P>) {
       canSubmit={preview === undefined || (canApply(preview) && !session.value?.isReadOnly)}
       onSubmit={submit}
     >
+      {/* biome-ignore lint/a11y/noStaticElementInteractions: it only hears its fields' events */}
       <div
         class="stack"
         onInput={discard}
