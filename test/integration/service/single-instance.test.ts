@@ -158,8 +158,8 @@ test("a preview with production's URL starts empty, also while production is sto
   expect([await append(beside), await append(production)]).toEqual([0, 1])
   await production.close()
   const backup = { ...backupIn('previewed'), runsAs: 'preview' } as const
-  const options = { mode: 'inline', logLevel: 'silent', dataDirectory: newDisk(), backup } as const
-  await using cluster = await startCluster(options)
+  const options = { mode: 'inline', logLevel: 'silent', dataDirectory: newDisk() } as const
+  await using cluster = await startCluster({ ...options, backup: { ...backup, lease: false } })
   expect(await append(cluster)).toBe(0)
   await using next = await instance('previewed', { env, backup: { ...backup, runsAs: 'service' } })
   expect(await append(next)).toBe(2)
