@@ -73,7 +73,10 @@ async function readAll(count: number): Promise<Map<number, string[]>> {
     autoCommit: false,
     async eachMessage({ partition, message }) {
       const list = read.get(partition) ?? []
-      list.push(message.value?.toString() ?? '')
+      const value = message.value?.toString() ?? ''
+      // When a leader moves, KafkaJS joins its group again, and rereads what it has not committed.
+      if (list[Number(message.offset)] === value) return
+      list.push(value)
       read.set(partition, list)
       missing -= 1
       if (missing === 0) resolve()
