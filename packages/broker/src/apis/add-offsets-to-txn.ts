@@ -2,9 +2,9 @@
 // Sent before TxnOffsetCommit by producers that use transaction protocol v1. Request v2 supports
 // PRODUCER_FENCED (KIP-588).
 
-import { AddOffsetsToTxn, type AddOffsetsToTxnRequest, errorCodes } from '@klamm/protocol'
+import { AddOffsetsToTxn, errorCodes } from '@klamm/protocol'
 import { offsetsTopic } from '../coordinator/group/group-config.ts'
-import { handler, type RequestContext } from '../request/handler.ts'
+import { handler } from '../request/handler.ts'
 import { fencedCode } from './fenced-code.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -15,8 +15,8 @@ export const addOffsetsToTxn = handler({
   versions: [0, 4],
   async handle(
     { transactions, groups, metadata, topicsOnDemand }: Needs,
-    { apiVersion, connectionId, signal }: RequestContext,
-    { groupId, ...producer }: AddOffsetsToTxnRequest,
+    { apiVersion, connectionId, signal },
+    { groupId, ...producer },
   ) {
     if (metadata.image.topics.byName(offsetsTopic) === undefined) {
       topicsOnDemand.ensure(offsetsTopic)
@@ -27,5 +27,4 @@ export const addOffsetsToTxn = handler({
     const { error } = await transactions.addPartitions(request, signal)
     return { throttleTimeMs: 0, errorCode: fencedCode(error, apiVersion >= 2) }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode }),
 })

@@ -26,7 +26,7 @@ type ErrorOf = (topic: string, partitionIndex: number) => ErrorName
 export const addPartitionsToTxn = handler({
   schema: AddPartitionsToTxn,
   versions: [0, 5],
-  async handle(needs: Needs, context: RequestContext, request: AddPartitionsToTxnRequest) {
+  async handle(needs: Needs, context, request) {
     const { apiVersion } = context
     const results = entriesOf(request, apiVersion).map(async entry => {
       const errorOf = await run(needs, context, entry).catch((error: unknown): ErrorOf => {

@@ -1,12 +1,7 @@
 // AllocateProducerIds (67, KIP-730): a broker requests a block of unused producer ids from the
 // active controller. Inter-broker only.
 
-import {
-  AllocateProducerIds,
-  type AllocateProducerIdsRequest,
-  type AllocateProducerIdsResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { AllocateProducerIds, errorCodes } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -17,11 +12,7 @@ export const allocateProducerIds = handler({
   versions: [0, 0],
   runsOn: 'controller',
   allowedCallers: 'peer',
-  async handle(
-    { controller }: Needs,
-    _context,
-    { brokerId, brokerEpoch }: AllocateProducerIdsRequest,
-  ): Promise<AllocateProducerIdsResponse> {
+  async handle({ controller }: Needs, _context, { brokerId, brokerEpoch }) {
     const { error, producerIdStart, producerIdCount } = await controller.run(active =>
       active.allocateProducerIds(brokerId, brokerEpoch),
     )
@@ -32,10 +23,4 @@ export const allocateProducerIds = handler({
       producerIdLen: producerIdCount,
     }
   },
-  refuse: (_request, errorCode) => ({
-    throttleTimeMs: 0,
-    errorCode,
-    producerIdStart: 0,
-    producerIdLen: 0,
-  }),
 })

@@ -1,12 +1,7 @@
 // AlterClientQuotas (49, KIP-546): sets quotas for users, client ids and IP addresses. Runs on the
 // active controller.
 
-import {
-  AlterClientQuotas,
-  type AlterClientQuotasRequest,
-  type AlterClientQuotasResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { AlterClientQuotas, errorCodes } from '@klamm/protocol'
 import type { QuotaAlteration } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
@@ -17,11 +12,7 @@ export const alterClientQuotas = handler({
   schema: AlterClientQuotas,
   versions: [0, 1],
   runsOn: 'controller',
-  async handle(
-    { controller }: Needs,
-    _context,
-    { entries, validateOnly }: AlterClientQuotasRequest,
-  ): Promise<AlterClientQuotasResponse> {
+  async handle({ controller }: Needs, _context, { entries, validateOnly }) {
     const alterations = entries.map(
       ({ entity, ops }): QuotaAlteration => ({
         entity: entity.map(({ entityType, entityName }) => {

@@ -1,7 +1,7 @@
 // AlterConfigs (33, KIP-133): replaces a resource's configs; omitted ones revert to their defaults.
 // Superseded by IncrementalAlterConfigs, but still sent by older tools and KafkaJS.
 
-import { AlterConfigs, type AlterConfigsRequest } from '@klamm/protocol'
+import { AlterConfigs } from '@klamm/protocol'
 import type { ResourceReplacement } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import { alterResources, refuseResources } from './alter-resources.ts'
@@ -13,7 +13,7 @@ export const alterConfigs = handler({
   schema: AlterConfigs,
   versions: [0, 2],
   runsOn: 'controller',
-  handle({ controller }: Needs, _context, { resources, validateOnly }: AlterConfigsRequest) {
+  handle({ controller }: Needs, _context, { resources, validateOnly }) {
     return alterResources(
       resources,
       ({ resourceName, configs }, type): ResourceReplacement => {

@@ -3,12 +3,7 @@
 //
 // v1 lets the client disallow changes of the replication factor (KIP-860).
 
-import {
-  AlterPartitionReassignments,
-  type AlterPartitionReassignmentsRequest,
-  type AlterPartitionReassignmentsResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { AlterPartitionReassignments, errorCodes } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -18,11 +13,7 @@ export const alterPartitionReassignments = handler({
   schema: AlterPartitionReassignments,
   versions: [0, 1],
   runsOn: 'controller',
-  async handle(
-    { controller }: Needs,
-    _context,
-    request: AlterPartitionReassignmentsRequest,
-  ): Promise<AlterPartitionReassignmentsResponse> {
+  async handle({ controller }: Needs, _context, request) {
     const { topics, allowReplicationFactorChange } = request
     const reassignments = topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, replicas }) => ({
@@ -36,7 +27,9 @@ export const alterPartitionReassignments = handler({
     )
     const results = reassigned.values()
     return {
-      ...topLevelError(errorCodes.NONE),
+      throttleTimeMs: 0,
+      errorCode: errorCodes.NONE,
+      errorMessage: null,
       allowReplicationFactorChange,
       responses: topics.map(({ name, partitions }) => ({
         name,
@@ -47,15 +40,4 @@ export const alterPartitionReassignments = handler({
       })),
     }
   },
-  refuse: (_request, errorCode) => topLevelError(errorCode),
 })
-
-function topLevelError(errorCode: number): AlterPartitionReassignmentsResponse {
-  return {
-    throttleTimeMs: 0,
-    allowReplicationFactorChange: true,
-    errorCode,
-    errorMessage: null,
-    responses: [],
-  }
-}

@@ -2,12 +2,7 @@
 // Inter-broker only. v3 adds the broker epochs of the ISR members (KIP-903); a v2 request lacks
 // those epochs and therefore cannot expand an ISR.
 
-import {
-  AlterPartition,
-  type AlterPartitionRequest,
-  type AlterPartitionResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { AlterPartition, type AlterPartitionRequest, errorCodes } from '@klamm/protocol'
 import type { AlteredPartition, LeaderRecoveryState, ProposedPartition } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
@@ -20,11 +15,7 @@ export const alterPartition = handler({
   versions: [2, 3],
   runsOn: 'controller',
   allowedCallers: 'peer',
-  async handle(
-    { controller }: Needs,
-    { apiVersion },
-    { brokerId, brokerEpoch, topics }: AlterPartitionRequest,
-  ): Promise<AlterPartitionResponse> {
+  async handle({ controller }: Needs, { apiVersion }, { brokerId, brokerEpoch, topics }) {
     const proposal = {
       brokerId,
       brokerEpoch,
@@ -43,7 +34,6 @@ export const alterPartition = handler({
       })),
     }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, topics: [] }),
 })
 
 const recoveryStates: readonly LeaderRecoveryState[] = ['recovered', 'recovering']

@@ -25,11 +25,7 @@ type Needs = Pick<BrokerServices, 'shareGroups' | 'metadata' | 'hasCaughtUp'>
 export const alterShareGroupOffsets = handler({
   schema: AlterShareGroupOffsets,
   versions: [0, 0],
-  async handle(
-    needs: Needs,
-    { signal },
-    request: AlterShareGroupOffsetsRequest,
-  ): Promise<AlterShareGroupOffsetsResponse> {
+  async handle(needs: Needs, { signal }, request) {
     const { groupId } = request
     const isFirst = firstOccurrenceFilter()
     const offsets: StartOffset[] = []

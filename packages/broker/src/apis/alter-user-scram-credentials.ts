@@ -5,7 +5,6 @@
 import {
   AlterUserScramCredentials,
   type AlterUserScramCredentialsRequest,
-  type AlterUserScramCredentialsResponse,
   errorCodes,
   verifierOf,
 } from '@klamm/protocol'
@@ -30,8 +29,8 @@ export const alterUserScramCredentials = handler({
   async handle(
     { controller, decoyKey }: Needs,
     { principal },
-    { deletions, upsertions, klammDeclared }: AlterUserScramCredentialsRequest,
-  ): Promise<AlterUserScramCredentialsResponse> {
+    { deletions, upsertions, klammDeclared },
+  ) {
     if (principal.type === brokerPrincipal.type && klammDeclared.length > 0) {
       await controller.run(active => active.declareUsers(klammDeclared.map(declared), decoyKey))
       return { throttleTimeMs: 0, results: [] }

@@ -68,5 +68,4 @@ export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
     }
     return limit?.applyTo(response) ?? response
   },
-  refuse: (_request, errorCode) => buildApiVersionsResponse(errorCode, []),
 })

@@ -23,11 +23,7 @@ export const assignReplicasToDirs = handler({
   versions: [0, 0],
   runsOn: 'controller',
   allowedCallers: 'peer',
-  async handle(
-    { controller }: Needs,
-    _context,
-    { brokerId, brokerEpoch, directories }: AssignReplicasToDirsRequest,
-  ): Promise<AssignReplicasToDirsResponse> {
+  async handle({ controller }: Needs, _context, { brokerId, brokerEpoch, directories }) {
     const lost = directories.filter(({ id }) => id === oneUuid)
     const topics = lost.flatMap(directory =>
       directory.topics.map(({ topicId, partitions }) => ({
@@ -52,7 +48,6 @@ export const assignReplicasToDirs = handler({
       directories: reply.error === 'NONE' ? [{ id: oneUuid, topics: answered }, ...others] : [],
     }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, directories: [] }),
 })
 
 function refused({ id, topics }: Directory): DirectoryResponse {

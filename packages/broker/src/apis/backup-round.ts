@@ -1,12 +1,6 @@
 // BackupRound (10011, Klamm only): the steps of a restore point. Inter-broker only.
 
-import {
-  BackupRound,
-  type BackupRoundRequest,
-  type BackupRoundResponse,
-  errorCodes,
-  KafkaError,
-} from '@klamm/protocol'
+import { BackupRound, errorCodes, KafkaError } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -16,13 +10,8 @@ export const backupRound = handler({
   schema: BackupRound,
   versions: [0, 0],
   allowedCallers: 'peer',
-  async handle(
-    { backups }: Needs,
-    { signal },
-    { body }: BackupRoundRequest,
-  ): Promise<BackupRoundResponse> {
+  async handle({ backups }: Needs, { signal }, { body }) {
     if (backups === undefined) throw new KafkaError('INVALID_CONFIG', 'no backup is configured')
     return { errorCode: errorCodes.NONE, body: await backups.answer(body, signal) }
   },
-  refuse: (_request, errorCode) => ({ errorCode, body: new Uint8Array(0) }),
 })

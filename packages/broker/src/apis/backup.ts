@@ -2,7 +2,7 @@
 // active controller.
 
 import { Deadline, TimeoutError } from '@klamm/base/env'
-import { Backup, type BackupRequest, type BackupResponse, errorCodes } from '@klamm/protocol'
+import { Backup, type BackupResponse, errorCodes } from '@klamm/protocol'
 import type { BackupStatus } from '../metrics/report.ts'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
@@ -16,11 +16,7 @@ export const backup = handler({
   schema: Backup,
   versions: [0, 0],
   runsOn: 'controller',
-  async handle(
-    { backups, clock }: Needs,
-    { signal },
-    { makesPoint, timeoutMs }: BackupRequest,
-  ): Promise<BackupResponse> {
+  async handle({ backups, clock }: Needs, { signal }, { makesPoint, timeoutMs }) {
     if (backups === undefined || !makesPoint) return responseOf(errorCodes.NONE, backups?.status())
     const waitMs = Math.min(Math.max(0, timeoutMs), maxWaitMs)
     using deadline = new Deadline(clock, waitMs, 'a restore point', signal)

@@ -3,14 +3,7 @@
 // ignored, because a Klamm broker has only one directory and stops if that directory fails. The
 // directory is cordoned (v2, KIP-1066) while its disk is full.
 
-import {
-  BrokerHeartbeat,
-  type BrokerHeartbeatRequest,
-  type BrokerHeartbeatResponse,
-  brokerIntents,
-  errorCodes,
-  handOverStates,
-} from '@klamm/protocol'
+import { BrokerHeartbeat, brokerIntents, errorCodes, handOverStates } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -21,11 +14,7 @@ export const brokerHeartbeat = handler({
   versions: [0, 2],
   runsOn: 'controller',
   allowedCallers: 'peer',
-  async handle(
-    { controller }: Needs,
-    _context,
-    request: BrokerHeartbeatRequest,
-  ): Promise<BrokerHeartbeatResponse> {
+  async handle({ controller }: Needs, _context, request) {
     const intent = brokerIntents[request.klammIntent] ?? 'stay'
     const { error, handOver, ...reply } = await controller.run((active, { nowMs }) => {
       const wallMs = request.klammWallMs || undefined
@@ -41,12 +30,4 @@ export const brokerHeartbeat = handler({
     const klammHandOver = handOverStates.indexOf(handOver)
     return { throttleTimeMs: 0, errorCode: errorCodes[error], ...reply, klammHandOver }
   },
-  refuse: (_request, errorCode) => ({
-    throttleTimeMs: 0,
-    errorCode,
-    isCaughtUp: false,
-    isFenced: true,
-    shouldShutDown: false,
-    klammHandOver: 0,
-  }),
 })

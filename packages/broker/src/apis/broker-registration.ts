@@ -2,12 +2,7 @@
 // controller. Inter-broker only. v2 adds the log directories; v3 adds the broker epoch at the last
 // clean shutdown (KIP-966).
 
-import {
-  BrokerRegistration,
-  type BrokerRegistrationRequest,
-  type BrokerRegistrationResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { BrokerRegistration, type BrokerRegistrationRequest, errorCodes } from '@klamm/protocol'
 import type { RegisterBrokerRequest } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
@@ -19,11 +14,7 @@ export const brokerRegistration = handler({
   versions: [0, 4],
   runsOn: 'controller',
   allowedCallers: 'peer',
-  async handle(
-    { controller, log }: Needs,
-    _context,
-    request: BrokerRegistrationRequest,
-  ): Promise<BrokerRegistrationResponse> {
+  async handle({ controller, log }: Needs, _context, request) {
     const registration = registrationOf(request)
     const { error, message, brokerEpoch } = await controller.run((active, { nextOffset, nowMs }) =>
       active.registerBroker(registration, nextOffset, nowMs),
@@ -39,7 +30,6 @@ export const brokerRegistration = handler({
     }
     return { throttleTimeMs: 0, errorCode: errorCodes[error], brokerEpoch }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, brokerEpoch: -1 }),
 })
 
 function registrationOf(request: BrokerRegistrationRequest): RegisterBrokerRequest {

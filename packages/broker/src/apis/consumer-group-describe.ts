@@ -26,11 +26,7 @@ export const hiddenTopicsMessage =
 export const consumerGroupDescribe = handler({
   schema: ConsumerGroupDescribe,
   versions: [0, 1],
-  async handle(
-    { groups, hasCaughtUp }: Needs,
-    { access, signal },
-    request: ConsumerGroupDescribeRequest,
-  ): Promise<ConsumerGroupDescribeResponse> {
+  async handle({ groups, hasCaughtUp }: Needs, { access, signal }, request) {
     if (!hasCaughtUp()) return refused(request, errorCodes.NOT_COORDINATOR)
     const described = await groups.describeConsumerGroups([...new Set(request.groupIds)], signal)
     return {
@@ -38,7 +34,7 @@ export const consumerGroupDescribe = handler({
       groups: described.map(group => response(group, access, request.includeAuthorizedOperations)),
     }
   },
-  refuse: (request, errorCode) => refused(request, errorCode),
+  refuse: refused,
 })
 
 function response(
@@ -88,9 +84,8 @@ function memberResponse(member: DescribedConsumer): GroupResponse['members'][num
 function refused(
   { groupIds }: ConsumerGroupDescribeRequest,
   errorCode: number,
-  message?: string,
 ): ConsumerGroupDescribeResponse {
-  const groups = [...new Set(groupIds)].map(groupId => failedGroup(groupId, errorCode, message))
+  const groups = [...new Set(groupIds)].map(groupId => failedGroup(groupId, errorCode))
   return { throttleTimeMs: 0, groups }
 }
 

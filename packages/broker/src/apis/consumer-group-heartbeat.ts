@@ -5,13 +5,12 @@
 import { uuidFrom } from '@klamm/base'
 import {
   ConsumerGroupHeartbeat,
-  type ConsumerGroupHeartbeatRequest,
   type ConsumerGroupHeartbeatResponse,
   errorCodes,
 } from '@klamm/protocol'
 import { type ConsumerHeartbeatReply, joinEpoch } from '../coordinator/group/core/consumer/types.ts'
 import { compilePattern } from '../coordinator/group/topic-pattern.ts'
-import { handler } from '../request/handler.ts'
+import { emptyResponse, handler } from '../request/handler.ts'
 import { owner } from '../security/principal.ts'
 import { hostOf } from '../security/remote-host.ts'
 import type { BrokerServices } from './services.ts'
@@ -21,18 +20,16 @@ type Needs = Pick<BrokerServices, 'groups' | 'hasCaughtUp' | 'random'>
 export const consumerGroupHeartbeat = handler({
   schema: ConsumerGroupHeartbeat,
   versions: [0, 1],
-  async handle(
-    { groups, hasCaughtUp, random }: Needs,
-    context,
-    request: ConsumerGroupHeartbeatRequest,
-  ): Promise<ConsumerGroupHeartbeatResponse> {
+  async handle({ groups, hasCaughtUp, random }: Needs, context, request) {
     // With stale metadata, topics would seem deleted.
-    if (!hasCaughtUp()) return refusedHeartbeat(errorCodes.NOT_COORDINATOR)
+    if (!hasCaughtUp()) return emptyResponse(ConsumerGroupHeartbeat, errorCodes.NOT_COORDINATOR)
     const { groupId, memberId, memberEpoch, rebalanceTimeoutMs } = request
     const pattern = request.subscribedTopicRegex ?? undefined
     const compiled = pattern ? compilePattern(pattern) : undefined
-    if (typeof compiled === 'string')
-      return refusedHeartbeat(errorCodes.INVALID_REGULAR_EXPRESSION, compiled)
+    if (typeof compiled === 'string') {
+      const refusal = emptyResponse(ConsumerGroupHeartbeat, errorCodes.INVALID_REGULAR_EXPRESSION)
+      return { ...refusal, errorMessage: compiled }
+    }
     const { access } = context
     const needsId = context.apiVersion === 0 && memberId === '' && memberEpoch === joinEpoch
     const reply = await groups.consumerHeartbeat(
@@ -56,7 +53,6 @@ export const consumerGroupHeartbeat = handler({
     )
     return heartbeatResponse(reply)
   },
-  refuse: (_request, errorCode) => refusedHeartbeat(errorCode),
 })
 
 /** Builds the response. Also used by ShareGroupHeartbeat, whose response has the same fields. */
@@ -69,20 +65,5 @@ export function heartbeatResponse(reply: ConsumerHeartbeatReply): ConsumerGroupH
     memberEpoch: reply.memberEpoch,
     heartbeatIntervalMs: reply.heartbeatIntervalMs,
     assignment: reply.assignment === undefined ? null : { topicPartitions: reply.assignment },
-  }
-}
-
-export function refusedHeartbeat(
-  errorCode: number,
-  message?: string,
-): ConsumerGroupHeartbeatResponse {
-  return {
-    throttleTimeMs: 0,
-    errorCode,
-    errorMessage: message ?? null,
-    memberId: null,
-    memberEpoch: 0,
-    heartbeatIntervalMs: 0,
-    assignment: null,
   }
 }

@@ -1,12 +1,7 @@
 // CreateAcls (30, KIP-140). Runs on the active controller. v1 adds pattern types (KIP-290), v2 is
 // the first flexible version, and v3 adds user resources.
 
-import {
-  CreateAcls,
-  type CreateAclsRequest,
-  type CreateAclsResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { CreateAcls, errorCodes } from '@klamm/protocol'
 import { aclOf } from '../metadata/acl-codes.ts'
 import { handler } from '../request/handler.ts'
 import { requireAuthorizer, unknownCodeMessage } from './acl-errors.ts'
@@ -18,11 +13,7 @@ export const createAcls = handler({
   schema: CreateAcls,
   versions: [0, 3],
   runsOn: 'controller',
-  async handle(
-    { controller }: Needs,
-    { access },
-    { creations }: CreateAclsRequest,
-  ): Promise<CreateAclsResponse> {
+  async handle({ controller }: Needs, { access }, { creations }) {
     requireAuthorizer(access)
     const asked = creations.map(acl => aclOf({ ...acl, patternType: acl.resourcePatternType }, acl))
     const known = asked.filter(acl => acl !== undefined)

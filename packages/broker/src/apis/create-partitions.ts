@@ -1,12 +1,7 @@
 // CreatePartitions (37): adds partitions to topics. Runs on the active controller. v2 is the first
 // flexible version.
 
-import {
-  CreatePartitions,
-  type CreatePartitionsRequest,
-  type CreatePartitionsResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { CreatePartitions, errorCodes } from '@klamm/protocol'
 import { PartitionChanges } from '../quota/partition-changes.ts'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
@@ -18,11 +13,7 @@ export const createPartitions = handler({
   versions: [0, 3],
   runsOn: 'controller',
   isIdempotent: false,
-  async handle(
-    { controller }: Needs,
-    { account, apiVersion },
-    { topics, validateOnly }: CreatePartitionsRequest,
-  ): Promise<CreatePartitionsResponse> {
+  async handle({ controller }: Needs, { account, apiVersion }, { topics, validateOnly }) {
     const more = topics.map(({ name, count, assignments }) => ({
       name,
       partitionCount: count,

@@ -24,11 +24,7 @@ export const createTopics = handler({
   versions: [0, 7],
   runsOn: 'controller',
   isIdempotent: false,
-  async handle(
-    { controller, metadata, staticConfigs }: Needs,
-    { account, apiVersion },
-    request: CreateTopicsRequest,
-  ): Promise<CreateTopicsResponse> {
+  async handle({ controller, metadata, staticConfigs }: Needs, { account, apiVersion }, request) {
     const { validateOnly } = request
     const topics = request.topics.map(newTopic)
     const changes = new PartitionChanges(account, apiVersion >= 6)

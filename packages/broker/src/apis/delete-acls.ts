@@ -1,12 +1,7 @@
 // DeleteAcls (31, KIP-140): deletes the ACLs that match filters. Runs on the active controller. v1
 // adds pattern types (KIP-290), v2 is the first flexible version, and v3 adds user resources.
 
-import {
-  DeleteAcls,
-  type DeleteAclsRequest,
-  type DeleteAclsResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { DeleteAcls, type DeleteAclsResponse, errorCodes } from '@klamm/protocol'
 import { aclCodes, aclFilterOf } from '../metadata/acl-codes.ts'
 import type { Acl } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
@@ -21,11 +16,7 @@ export const deleteAcls = handler({
   runsOn: 'controller',
   // Not safe to retry: a repeated request would report that no ACLs matched.
   isIdempotent: false,
-  async handle(
-    { controller }: Needs,
-    { access },
-    request: DeleteAclsRequest,
-  ): Promise<DeleteAclsResponse> {
+  async handle({ controller }: Needs, { access }, request) {
     requireAuthorizer(access)
     const filters = request.filters.map(aclFilterOf)
     const known = filters.filter(filter => filter !== undefined)

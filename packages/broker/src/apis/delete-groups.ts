@@ -2,12 +2,7 @@
 // groups, their delivery state. v1 changes the throttling behavior, and v2 is the first flexible
 // version.
 
-import {
-  DeleteGroups,
-  type DeleteGroupsRequest,
-  type DeleteGroupsResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { DeleteGroups, errorCodes } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 import { failureOf } from './share-group-errors.ts'
@@ -19,11 +14,7 @@ type Needs = Pick<BrokerServices, 'groups'> & {
 export const deleteGroups = handler({
   schema: DeleteGroups,
   versions: [0, 2],
-  async handle(
-    { groups, shareGroups }: Needs,
-    context,
-    request: DeleteGroupsRequest,
-  ): Promise<DeleteGroupsResponse> {
+  async handle({ groups, shareGroups }: Needs, context, request) {
     // Duplicates are removed, because results are keyed by group id.
     const groupIds = [...new Set(request.groupsNames)]
     const deleted = await groups.deleteGroups(groupIds, context.signal)

@@ -22,11 +22,7 @@ type Needs = Pick<BrokerServices, 'shareGroups' | 'metadata' | 'hasCaughtUp'>
 export const deleteShareGroupOffsets = handler({
   schema: DeleteShareGroupOffsets,
   versions: [0, 0],
-  async handle(
-    needs: Needs,
-    { signal },
-    request: DeleteShareGroupOffsetsRequest,
-  ): Promise<DeleteShareGroupOffsetsResponse> {
+  async handle(needs: Needs, { signal }, request) {
     const { groupId } = request
     const topics = request.topics.map(({ topicName }) => {
       return { topicName, topicId: needs.metadata.image.topics.byName(topicName)?.id ?? zeroUuid }

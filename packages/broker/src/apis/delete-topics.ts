@@ -20,11 +20,7 @@ export const deleteTopics = handler({
   versions: [0, 6],
   runsOn: 'controller',
   isIdempotent: false,
-  async handle(
-    { controller }: Needs,
-    { account, apiVersion },
-    request: DeleteTopicsRequest,
-  ): Promise<DeleteTopicsResponse> {
+  async handle({ controller }: Needs, { account, apiVersion }, request) {
     const references = referencesIn(request, apiVersion)
     const changes = new PartitionChanges(account, apiVersion >= 5)
     const deleted = await controller.run((active, { nowMs }) =>

@@ -1,16 +1,10 @@
 // DescribeAcls (29, KIP-140): lists the ACLs that match a filter. v1 adds pattern types (KIP-290),
 // v2 is the first flexible version, and v3 adds user resources.
 
-import {
-  DescribeAcls,
-  type DescribeAclsRequest,
-  type DescribeAclsResponse,
-  errorCodes,
-  KafkaError,
-} from '@klamm/protocol'
+import { DescribeAcls, type DescribeAclsResponse, errorCodes, KafkaError } from '@klamm/protocol'
 import { aclCodes, aclFilterOf } from '../metadata/acl-codes.ts'
 import { type Acl, isAclMatching } from '../metadata/index.ts'
-import { handler } from '../request/handler.ts'
+import { emptyResponse, handler } from '../request/handler.ts'
 import { requireAuthorizer, unknownCodeMessage } from './acl-errors.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -21,14 +15,13 @@ export const describeAcls = handler({
   schema: DescribeAcls,
   versions: [0, 3],
   readsMetadata: true,
-  handle({ metadata }: Needs, { access }, request: DescribeAclsRequest): DescribeAclsResponse {
+  handle({ metadata }: Needs, { access }, request) {
     requireAuthorizer(access)
     const filter = aclFilterOf(request)
     if (filter === undefined) throw new KafkaError('INVALID_REQUEST', unknownCodeMessage)
     const found = metadata.image.acls.all().filter(acl => isAclMatching(filter, acl))
-    return { ...responseWith(errorCodes.NONE), resources: byResource(found) }
+    return { ...emptyResponse(DescribeAcls, errorCodes.NONE), resources: byResource(found) }
   },
-  refuse: (_request, errorCode) => responseWith(errorCode),
 })
 
 /** Groups ACLs by resource pattern. The input must already be sorted by resource pattern. */
@@ -49,8 +42,4 @@ function byResource(acls: readonly Acl[]): Resource[] {
     last.acls.push({ principal, host, operation, permissionType })
   }
   return resources
-}
-
-function responseWith(errorCode: number): DescribeAclsResponse {
-  return { throttleTimeMs: 0, errorCode, errorMessage: null, resources: [] }
 }

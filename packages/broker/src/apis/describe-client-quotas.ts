@@ -24,11 +24,7 @@ export const describeClientQuotas = handler({
   schema: DescribeClientQuotas,
   versions: [0, 1],
   readsMetadata: true,
-  handle(
-    { metadata }: Needs,
-    _context,
-    { components, strict }: DescribeClientQuotasRequest,
-  ): DescribeClientQuotasResponse {
+  handle({ metadata }: Needs, _context, { components, strict }) {
     const problem = problemWith(components)
     if (problem !== undefined) return refused(...problem)
     const found = metadata.image.quotas.all().filter(({ entity }) => {

@@ -1,12 +1,7 @@
 // DescribeCluster (60): returns the brokers and the controller id. v1 adds endpoint types
 // (KIP-919), of which Klamm has only broker endpoints. v2 can include fenced brokers (KIP-1073).
 
-import {
-  DescribeCluster,
-  type DescribeClusterRequest,
-  type DescribeClusterResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { DescribeCluster, type DescribeClusterResponse, errorCodes } from '@klamm/protocol'
 import { type AutopilotStatus, autopilotRoles } from '@klamm/protocol/autopilot-status'
 import type { HealthNotice } from '@klamm/protocol/cluster-health'
 import {
@@ -16,7 +11,7 @@ import {
   demotionReport,
   upgradeWarning,
 } from '../metadata/index.ts'
-import { handler, type RequestContext } from '../request/handler.ts'
+import { emptyResponse, handler, type RequestContext } from '../request/handler.ts'
 import { authorizedOnCluster, operationsNotRequested } from './authorized-operations.ts'
 import type { BrokerServices } from './services.ts'
 import { brokerView, controllerFor } from './topic-view.ts'
@@ -33,9 +28,9 @@ export const describeCluster = handler({
   readsMetadata: true,
   handle(
     { brokerId, clusterId, metadata, quorumStatus, notices }: Needs,
-    { access, listenerName }: RequestContext,
-    request: DescribeClusterRequest,
-  ): DescribeClusterResponse {
+    { access, listenerName },
+    request,
+  ) {
     const { endpointType } = request
     if (endpointType === controllerEndpoints) {
       const message = 'This is a broker endpoint; Klamm has no separate controller endpoints.'
@@ -74,7 +69,6 @@ export const describeCluster = handler({
       klammNotices: visible(notices?.() ?? [], access),
     }
   },
-  refuse: (_request, errorCode) => refusal(errorCode, null),
 })
 
 /** Decisions may name topics, so they are shown only to those who may describe the cluster. */
@@ -94,21 +88,6 @@ function visible(
   return notices.map(each => ({ preventsRestart: false, ...each }))
 }
 
-function refusal(errorCode: number, errorMessage: string | null): DescribeClusterResponse {
-  return {
-    throttleTimeMs: 0,
-    errorCode,
-    errorMessage,
-    endpointType: brokerEndpoints,
-    clusterId: '',
-    controllerId: -1,
-    brokers: [],
-    clusterAuthorizedOperations: operationsNotRequested,
-    klammAutopilot: null,
-    klammNoController: null,
-    klammClockSkews: [],
-    klammDemoted: [],
-    klammUpgradeWarning: null,
-    klammNotices: [],
-  }
+function refusal(errorCode: number, errorMessage: string): DescribeClusterResponse {
+  return { ...emptyResponse(DescribeCluster, errorCode), errorMessage }
 }

@@ -42,7 +42,7 @@ export const describeConfigs = handler({
   schema: DescribeConfigs,
   versions: [0, 4],
   readsMetadata: true,
-  handle(needs: Needs, _context, request: DescribeConfigsRequest): DescribeConfigsResponse {
+  handle(needs: Needs, _context, request) {
     const resources = deduplicate(request.resources, ({ configurationKeys, ...resource }) => {
       return JSON.stringify([resource.resourceType, resource.resourceName, configurationKeys ?? []])
     })

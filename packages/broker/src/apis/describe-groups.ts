@@ -2,12 +2,7 @@
 // error GROUP_ID_NOT_FOUND (KIP-1043). v1 adds the throttle time, v3 adds authorized operations
 // (KIP-430), v4 adds static members, and v5 is the first flexible version.
 
-import {
-  DescribeGroups,
-  type DescribeGroupsRequest,
-  type DescribeGroupsResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { DescribeGroups, type DescribeGroupsResponse, errorCodes } from '@klamm/protocol'
 import type { DescribedGroup } from '../coordinator/group/core/types.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { authorizedOperations, operationsNotRequested } from './authorized-operations.ts'
@@ -20,11 +15,7 @@ type GroupResponse = DescribeGroupsResponse['groups'][number]
 export const describeGroups = handler({
   schema: DescribeGroups,
   versions: [0, 6],
-  async handle(
-    { groups }: Needs,
-    context,
-    request: DescribeGroupsRequest,
-  ): Promise<DescribeGroupsResponse> {
+  async handle({ groups }: Needs, context, request) {
     const described = await groups.describeGroups(
       deduplicate(request.groups, groupId => groupId),
       context.signal,

@@ -21,7 +21,7 @@ type Topic = DescribeLogDirsResponse['results'][number]['topics'][number]
 export const describeLogDirs = handler({
   schema: DescribeLogDirs,
   versions: [0, 5],
-  handle(needs: Needs, _context, { topics }: DescribeLogDirsRequest): DescribeLogDirsResponse {
+  handle(needs: Needs, _context, { topics }) {
     const disk = needs.disk()
     // In-memory and elastic file systems can report more free space than a safe integer holds.
     const totalBytes = Math.min(disk.totalBytes, Number.MAX_SAFE_INTEGER)
@@ -40,7 +40,6 @@ export const describeLogDirs = handler({
       ],
     }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, results: [] }),
 })
 
 /** The requested topics that have a replica on this broker. */

@@ -2,12 +2,7 @@
 // hanging transactions. Any replica responds, not just the leader, because those tools inspect the
 // state on each broker.
 
-import {
-  DescribeProducers,
-  type DescribeProducersRequest,
-  type DescribeProducersResponse,
-  errorCodes,
-} from '@klamm/protocol'
+import { DescribeProducers, type DescribeProducersResponse, errorCodes } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
 import { handler } from '../request/handler.ts'
 import { firstOccurrenceFilter } from './deduplicate.ts'
@@ -19,7 +14,7 @@ type Described = DescribeProducersResponse['topics'][number]['partitions'][numbe
 export const describeProducers = handler({
   schema: DescribeProducers,
   versions: [0, 0],
-  handle({ partitions }: Needs, _context, request: DescribeProducersRequest) {
+  handle({ partitions }: Needs, _context, request) {
     const isFirst = firstOccurrenceFilter()
     return {
       throttleTimeMs: 0,

@@ -7,7 +7,6 @@
 
 import {
   DescribeQuorum,
-  type DescribeQuorumRequest,
   type DescribeQuorumResponse,
   type ErrorName,
   errorCodes,
@@ -27,7 +26,7 @@ export const describeQuorum = handler({
   schema: DescribeQuorum,
   versions: [0, 2],
   runsOn: 'controller',
-  handle(needs: Needs, _context, request: DescribeQuorumRequest): DescribeQuorumResponse {
+  handle(needs: Needs, _context, request) {
     const { image } = needs.metadata
     const found = describe(needs)
     return {
@@ -49,7 +48,6 @@ export const describeQuorum = handler({
       })),
     }
   },
-  refuse: (_request, errorCode) => ({ errorCode, errorMessage: null, topics: [], nodes: [] }),
 })
 
 function describe({ quorumStatus, clock }: Needs): Partition {

@@ -43,7 +43,7 @@ interface Call extends DescribeScheduleRequest {
 export const describeSchedule = handler({
   schema: DescribeSchedule,
   versions: [0, 0],
-  async handle(needs: Needs, context, request: DescribeScheduleRequest) {
+  async handle(needs: Needs, context, request) {
     const { topic } = request
     const call = { ...request, sinceMs: needs.clock.monotonicMs(), budget: { ...limits } }
     const isFirst = firstOccurrenceFilter()

@@ -23,11 +23,7 @@ const repeated = { error: 'INVALID_REQUEST', message: 'A group must appear only 
 export const describeShareGroupOffsets = handler({
   schema: DescribeShareGroupOffsets,
   versions: [0, 1],
-  async handle(
-    needs: Needs,
-    context,
-    request: DescribeShareGroupOffsetsRequest,
-  ): Promise<DescribeShareGroupOffsetsResponse> {
+  async handle(needs: Needs, context, request) {
     const seen = new Set<string>()
     const groups: GroupResponse[] = []
     // Describing a group sends requests to other brokers. Describe the groups one after another, so

@@ -32,11 +32,7 @@ export const describeTopicPartitions = handler({
   schema: DescribeTopicPartitions,
   versions: [0, 0],
   readsMetadata: true,
-  handle(
-    needs: Needs,
-    { access },
-    request: DescribeTopicPartitionsRequest,
-  ): DescribeTopicPartitionsResponse {
+  handle(needs: Needs, { access }, request) {
     const { cursor } = request
     if (cursor !== null && cursor.partitionIndex < 0) {
       throw new KafkaError(
@@ -46,7 +42,7 @@ export const describeTopicPartitions = handler({
     }
     const { image } = needs.metadata
     const names = namesFrom(image, request, access)
-    return page(image, access, names, firstPartition(request), limitOf(needs, request))
+    return page(image, access, names, cursor, limitOf(needs, request))
   },
   refuse: ({ topics }, errorCode) => ({
     throttleTimeMs: 0,
@@ -59,10 +55,6 @@ export const describeTopicPartitions = handler({
 interface Start {
   readonly topicName: string
   readonly partitionIndex: number
-}
-
-function firstPartition({ cursor }: DescribeTopicPartitionsRequest): Start | undefined {
-  return cursor ?? undefined
 }
 
 /** The requested names from the cursor on, sorted and deduplicated. */
@@ -93,7 +85,7 @@ function page(
   image: MetadataImage,
   access: Access,
   names: readonly string[],
-  start: Start | undefined,
+  start: Start | null,
   limit: number,
 ): DescribeTopicPartitionsResponse {
   const topics: Topic[] = []

@@ -2,7 +2,6 @@
 
 import {
   DescribeTransactions,
-  type DescribeTransactionsRequest,
   type DescribeTransactionsResponse,
   errorCodes,
   KafkaError,
@@ -16,7 +15,7 @@ type Described = DescribeTransactionsResponse['transactionStates'][number]
 export const describeTransactions = handler({
   schema: DescribeTransactions,
   versions: [0, 0],
-  async handle(needs: Needs, context: RequestContext, request: DescribeTransactionsRequest) {
+  async handle(needs: Needs, context, request) {
     const states = [...new Set(request.transactionalIds)].map(id =>
       describe(needs, context, id).catch((error: unknown) => {
         if (!(error instanceof KafkaError)) throw error

@@ -3,7 +3,6 @@
 
 import {
   DescribeUserScramCredentials,
-  type DescribeUserScramCredentialsRequest,
   type DescribeUserScramCredentialsResponse,
   type ErrorName,
   errorCodes,
@@ -19,11 +18,7 @@ export const describeUserScramCredentials = handler({
   schema: DescribeUserScramCredentials,
   versions: [0, 0],
   readsMetadata: true,
-  handle(
-    { metadata }: Needs,
-    _context,
-    { users }: DescribeUserScramCredentialsRequest,
-  ): DescribeUserScramCredentialsResponse {
+  handle({ metadata }: Needs, _context, { users }) {
     const byUser = Map.groupBy(metadata.image.users.all(), ({ user }) => user)
     const isAll = users === null || users.length === 0
     const names = isAll ? [...byUser.keys()].sort() : users.map(({ name }) => name)
@@ -37,9 +32,6 @@ export const describeUserScramCredentials = handler({
       return refused(name, 'RESOURCE_NOT_FOUND', 'The user has no SCRAM credentials.')
     })
     return { throttleTimeMs: 0, errorCode: errorCodes.NONE, errorMessage: null, results }
-  },
-  refuse: (_request, errorCode) => {
-    return { throttleTimeMs: 0, errorCode, errorMessage: null, results: [] }
   },
 })
 

@@ -1,13 +1,7 @@
 // ElectLeaders (43): preferred leader election (KIP-183) or, from v1, unclean election for
 // leaderless partitions, which may lose records (KIP-460). Runs on the active controller.
 
-import {
-  ElectLeaders,
-  type ElectLeadersRequest,
-  type ElectLeadersResponse,
-  errorCodes,
-  KafkaError,
-} from '@klamm/protocol'
+import { ElectLeaders, type ElectLeadersResponse, errorCodes, KafkaError } from '@klamm/protocol'
 import type { ElectedPartition, ElectionType } from '../metadata/index.ts'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
@@ -25,11 +19,7 @@ export const electLeaders = handler({
   versions: [0, 2],
   runsOn: 'controller',
   // Safe to retry: a retry gets ELECTION_NOT_NEEDED, which clients treat as success.
-  async handle(
-    { controller }: Needs,
-    _context,
-    request: ElectLeadersRequest,
-  ): Promise<ElectLeadersResponse> {
+  async handle({ controller }: Needs, _context, request) {
     const electionType = electionTypes.get(request.electionType)
     if (electionType === undefined) {
       throw new KafkaError('INVALID_REQUEST', `unknown election type ${request.electionType}`)
@@ -40,9 +30,12 @@ export const electLeaders = handler({
     const elected = await controller.run(active =>
       active.electLeaders({ electionType, partitions }),
     )
-    return responseWith(errorCodes.NONE, byTopic(elected))
+    return {
+      throttleTimeMs: 0,
+      errorCode: errorCodes.NONE,
+      replicaElectionResults: byTopic(elected),
+    }
   },
-  refuse: (_request, errorCode) => responseWith(errorCode, []),
 })
 
 function byTopic(elected: readonly ElectedPartition[]): TopicResult[] {
@@ -55,11 +48,4 @@ function byTopic(elected: readonly ElectedPartition[]): TopicResult[] {
       errorMessage: message ?? null,
     })),
   }))
-}
-
-function responseWith(
-  errorCode: number,
-  replicaElectionResults: TopicResult[],
-): ElectLeadersResponse {
-  return { throttleTimeMs: 0, errorCode, replicaElectionResults }
 }

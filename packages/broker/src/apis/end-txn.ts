@@ -1,8 +1,8 @@
 // EndTxn (26, KIP-98): commits or aborts a transaction. v2 supports PRODUCER_FENCED (KIP-588); v5
 // bumps the producer's epoch and returns it (KIP-890).
 
-import { EndTxn, type EndTxnRequest } from '@klamm/protocol'
-import { CloseConnection, handler, type RequestContext } from '../request/handler.ts'
+import { EndTxn } from '@klamm/protocol'
+import { CloseConnection, handler } from '../request/handler.ts'
 import { fencedCode } from './fenced-code.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -13,8 +13,8 @@ export const endTxn = handler({
   versions: [0, 5],
   async handle(
     { transactions }: Needs,
-    { apiVersion, connectionId, signal }: RequestContext,
-    { committed, ...producer }: EndTxnRequest,
+    { apiVersion, connectionId, signal },
+    { committed, ...producer },
   ) {
     const { error, ...next } = await transactions.endTransaction(
       { ...producer, isCommit: committed, version: apiVersion >= 5 ? 2 : 1, connectionId },
@@ -25,10 +25,4 @@ export const endTxn = handler({
     }
     return { throttleTimeMs: 0, errorCode: fencedCode(error, apiVersion >= 2), ...next }
   },
-  refuse: (_request, errorCode) => ({
-    throttleTimeMs: 0,
-    errorCode,
-    producerId: -1,
-    producerEpoch: -1,
-  }),
 })

@@ -1,9 +1,9 @@
 // Envelope (58, KIP-590): a client request that another broker forwards to the active controller.
 // Inter-broker only.
 
-import { DecodeError, Envelope, errorCodes, KafkaError, type ResponseOf } from '@klamm/protocol'
+import { DecodeError, Envelope, errorCodes, KafkaError } from '@klamm/protocol'
 import { fromEnvelope } from '../network/envelope-sender.ts'
-import { CloseConnection, type Handler, handler } from '../request/handler.ts'
+import { CloseConnection, emptyResponse, type Handler, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'handleEnvelope'>
@@ -19,15 +19,11 @@ export const envelope: Handler<Needs, typeof Envelope> = handler({
       return { responseData, errorCode: errorCodes.NONE }
     } catch (error) {
       // A malformed client request must not close the inter-broker connection.
-      if (error instanceof DecodeError) return refused(errorCodes.INVALID_REQUEST)
-      if (error instanceof KafkaError) return refused(errorCodes[error.errorName])
-      if (error instanceof CloseConnection) return refused(errorCodes.UNKNOWN_SERVER_ERROR)
+      if (error instanceof DecodeError) return emptyResponse(Envelope, errorCodes.INVALID_REQUEST)
+      if (error instanceof KafkaError) return emptyResponse(Envelope, errorCodes[error.errorName])
+      if (error instanceof CloseConnection)
+        return emptyResponse(Envelope, errorCodes.UNKNOWN_SERVER_ERROR)
       throw error
     }
   },
-  refuse: (_request, errorCode) => refused(errorCode),
 })
-
-function refused(errorCode: number): ResponseOf<typeof Envelope> {
-  return { responseData: null, errorCode }
-}

@@ -20,7 +20,7 @@ import { FetchReader, isolationOf } from '../fetch/fetch-reader.ts'
 import type { FetchedData, FetchReaderOptions, FollowerId } from '../fetch/fetch-types.ts'
 import { watchIfIdle } from '../fetch/idle-partitions.ts'
 import { diskFullFetchBytes, freeRequestBytesPerConnection } from '../limits.ts'
-import { type Handler, handler, type RequestContext } from '../request/handler.ts'
+import { emptyResponse, type Handler, handler, type RequestContext } from '../request/handler.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -70,7 +70,7 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
       },
       clock.monotonicMs(),
     )
-    if (session.error !== 'NONE') return refusal(request, errorCodes[session.error])
+    if (session.error !== 'NONE') return emptyResponse(Fetch, errorCodes[session.error])
     const options = readerOptions(needs, context, request, follower, session)
     const data = await new FetchReader(options).answer()
     const answer = session.respond(data.map(stateOf), clock.monotonicMs(), (i, idle) =>
@@ -86,7 +86,6 @@ export const fetch: Handler<Needs, typeof Fetch> = handler({
       nodeEndpoints: leaderEndpoints(metadata.image, context.listenerName, hints),
     }
   },
-  refuse: refusal,
 })
 
 function readerOptions(
@@ -299,7 +298,3 @@ function partitionResponse(
 
 const noEpoch = { epoch: -1, endOffset: -1 }
 const noSnapshot = { endOffset: -1, epoch: -1 }
-
-function refusal(_request: FetchRequest, errorCode: number): FetchResponse {
-  return { throttleTimeMs: 0, errorCode, sessionId: 0, responses: [], nodeEndpoints: [] }
-}

@@ -13,7 +13,7 @@ import {
   type FindCoordinatorResponse,
 } from '@klamm/protocol'
 import { noLeader, shareStateTopic, transactionsTopic } from '../metadata/index.ts'
-import { handler, type RequestContext } from '../request/handler.ts'
+import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 import { endpointFor } from './topic-view.ts'
 
@@ -37,11 +37,7 @@ export const findCoordinator = handler({
   schema: FindCoordinator,
   versions: [0, 6],
   readsMetadata: true,
-  handle(
-    needs: Needs,
-    { apiVersion, listenerName }: RequestContext,
-    request: FindCoordinatorRequest,
-  ): FindCoordinatorResponse {
+  handle(needs: Needs, { apiVersion, listenerName }, request) {
     const keys = keysOf(request, apiVersion)
     return response(
       keys.map(key => find(needs, listenerName, request.keyType, key)),

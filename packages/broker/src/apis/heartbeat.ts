@@ -2,12 +2,7 @@
 // (REBALANCE_IN_PROGRESS). v1 adds the throttle time, v3 adds static members (KIP-345), and v4 is
 // the first flexible version.
 
-import {
-  errorCodes,
-  Heartbeat,
-  type HeartbeatRequest,
-  type HeartbeatResponse,
-} from '@klamm/protocol'
+import { errorCodes, Heartbeat } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -16,7 +11,7 @@ type Needs = Pick<BrokerServices, 'groups'>
 export const heartbeat = handler({
   schema: Heartbeat,
   versions: [0, 4],
-  async handle({ groups }: Needs, context, request: HeartbeatRequest): Promise<HeartbeatResponse> {
+  async handle({ groups }: Needs, context, request) {
     const { groupId, generationId, memberId } = request
     const groupInstanceId = request.groupInstanceId ?? undefined
     const error = await groups.heartbeat(
@@ -25,5 +20,4 @@ export const heartbeat = handler({
     )
     return { throttleTimeMs: 0, errorCode: errorCodes[error] }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode }),
 })

@@ -16,11 +16,7 @@ export const incrementalAlterConfigs = handler({
   schema: IncrementalAlterConfigs,
   versions: [0, 1],
   runsOn: 'controller',
-  handle(
-    { controller, log }: Needs,
-    _context,
-    { resources, validateOnly }: IncrementalAlterConfigsRequest,
-  ) {
+  handle({ controller, log }: Needs, _context, { resources, validateOnly }) {
     return alterResources(resources, changeOf, async changes => {
       const results = await controller.run(active =>
         active.incrementalAlterConfigs(changes, validateOnly),

@@ -5,12 +5,7 @@
 // first flexible version, v7 returns the protocol type (KIP-559), v8 adds the reason for joining
 // (KIP-800), and v9 can tell the leader to skip the assignment (KIP-814).
 
-import {
-  errorCodes,
-  JoinGroup,
-  type JoinGroupRequest,
-  type JoinGroupResponse,
-} from '@klamm/protocol'
+import { errorCodes, JoinGroup, type JoinGroupResponse } from '@klamm/protocol'
 import type { JoinReply } from '../coordinator/group/core/types.ts'
 import { handler } from '../request/handler.ts'
 import { owner } from '../security/principal.ts'
@@ -22,7 +17,7 @@ type Needs = Pick<BrokerServices, 'groups'>
 export const joinGroup = handler({
   schema: JoinGroup,
   versions: [0, 9],
-  async handle({ groups }: Needs, context, request: JoinGroupRequest): Promise<JoinGroupResponse> {
+  async handle({ groups }: Needs, context, request) {
     const { apiVersion } = context
     const reply = await groups.joinGroup(
       {
@@ -50,17 +45,6 @@ export const joinGroup = handler({
     )
     return response(reply)
   },
-  refuse: (_request, errorCode) => ({
-    throttleTimeMs: 0,
-    errorCode,
-    generationId: -1,
-    protocolType: null,
-    protocolName: null,
-    leader: '',
-    skipAssignment: false,
-    memberId: '',
-    members: [],
-  }),
 })
 
 function response(reply: JoinReply): JoinGroupResponse {

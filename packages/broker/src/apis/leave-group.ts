@@ -2,12 +2,7 @@
 // removes static members. v1 adds the throttle time, v3 adds batches of members and instance ids
 // (KIP-345), v4 is the first flexible version, and v5 adds the reason for leaving (KIP-800).
 
-import {
-  errorCodes,
-  LeaveGroup,
-  type LeaveGroupRequest,
-  type LeaveGroupResponse,
-} from '@klamm/protocol'
+import { errorCodes, LeaveGroup } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -16,11 +11,7 @@ type Needs = Pick<BrokerServices, 'groups'>
 export const leaveGroup = handler({
   schema: LeaveGroup,
   versions: [0, 5],
-  async handle(
-    { groups }: Needs,
-    context,
-    request: LeaveGroupRequest,
-  ): Promise<LeaveGroupResponse> {
+  async handle({ groups }: Needs, context, request) {
     const isBatch = context.apiVersion >= 3
     const leaving = isBatch
       ? request.members.map(({ memberId, groupInstanceId }) => ({
@@ -42,5 +33,4 @@ export const leaveGroup = handler({
     }))
     return { throttleTimeMs: 0, errorCode: errorCodes.NONE, members }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, members: [] }),
 })

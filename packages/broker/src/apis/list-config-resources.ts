@@ -2,15 +2,10 @@
 // client metrics subscriptions (KIP-714), and v1 covers all resource types (KIP-1142). As in Kafka,
 // all brokers and topics are listed, whether or not they currently have dynamic configs.
 
-import {
-  errorCodes,
-  ListConfigResources,
-  type ListConfigResourcesRequest,
-  type ListConfigResourcesResponse,
-} from '@klamm/protocol'
+import { errorCodes, ListConfigResources } from '@klamm/protocol'
 import { configResourceTypes } from '../metadata/config-codes.ts'
 import type { ConfigResourceType, MetadataImage } from '../metadata/index.ts'
-import { handler } from '../request/handler.ts'
+import { emptyResponse, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'metadata'>
@@ -21,38 +16,24 @@ export const listConfigResources = handler({
   schema: ListConfigResources,
   versions: [0, 1],
   readsMetadata: true,
-  handle(
-    { metadata }: Needs,
-    { apiVersion },
-    { resourceTypes }: ListConfigResourcesRequest,
-  ): ListConfigResourcesResponse {
+  handle({ metadata }: Needs, { apiVersion }, { resourceTypes }) {
     const all = [...configResourceTypes.keys()]
     const asked = resourceTypes.length === 0 ? all : resourceTypes
     const types = apiVersion === 0 ? [clientMetrics] : asked
     if (types.some(type => !configResourceTypes.has(type))) {
-      return responseWith(errorCodes.UNSUPPORTED_VERSION, [])
+      return emptyResponse(ListConfigResources, errorCodes.UNSUPPORTED_VERSION)
     }
-    return responseWith(
-      errorCodes.NONE,
-      types.flatMap(resourceType => {
-        const type = configResourceTypes.get(resourceType)
-        const names = type === undefined ? [] : namesOf(metadata.image, type)
-        return names.map(resourceName => ({ resourceName, resourceType }))
-      }),
-    )
+    const configResources = types.flatMap(resourceType => {
+      const type = configResourceTypes.get(resourceType)
+      const names = type === undefined ? [] : namesOf(metadata.image, type)
+      return names.map(resourceName => ({ resourceName, resourceType }))
+    })
+    return { throttleTimeMs: 0, errorCode: errorCodes.NONE, configResources }
   },
-  refuse: (_request, errorCode) => responseWith(errorCode, []),
 })
 
 function namesOf({ topics, cluster, configs }: MetadataImage, type: ConfigResourceType): string[] {
   if (type === 'topic') return topics.sortedNames()
   if (type === 'broker') return cluster.sortedIds().map(id => `${id}`)
   return configs.resources().flatMap(resource => (resource.type === type ? [resource.name] : []))
-}
-
-function responseWith(
-  errorCode: number,
-  configResources: ListConfigResourcesResponse['configResources'],
-): ListConfigResourcesResponse {
-  return { throttleTimeMs: 0, errorCode, configResources }
 }

@@ -2,12 +2,7 @@
 // adds the throttle time, v3 is the first flexible version, v4 adds group states and a filter by
 // state (KIP-518), and v5 adds group types and a filter by type (KIP-848).
 
-import {
-  errorCodes,
-  ListGroups,
-  type ListGroupsRequest,
-  type ListGroupsResponse,
-} from '@klamm/protocol'
+import { errorCodes, ListGroups } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -16,11 +11,7 @@ type Needs = Pick<BrokerServices, 'groups'>
 export const listGroups = handler({
   schema: ListGroups,
   versions: [0, 5],
-  async handle(
-    { groups }: Needs,
-    context,
-    request: ListGroupsRequest,
-  ): Promise<ListGroupsResponse> {
+  async handle({ groups }: Needs, context, request) {
     const { statesFilter, typesFilter } = request
     const filter = { states: statesFilter, types: typesFilter }
     const listed = await groups.listGroups(filter, context.signal)
@@ -35,5 +26,4 @@ export const listGroups = handler({
       })),
     }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, groups: [] }),
 })

@@ -4,7 +4,6 @@
 import {
   errorCodes,
   ListPartitionReassignments,
-  type ListPartitionReassignmentsRequest,
   type ListPartitionReassignmentsResponse,
 } from '@klamm/protocol'
 import { isReassigning, type TopicImage } from '../metadata/index.ts'
@@ -25,11 +24,7 @@ export const listPartitionReassignments = handler({
   schema: ListPartitionReassignments,
   versions: [0, 0],
   runsOn: 'controller',
-  async handle(
-    { controller }: Needs,
-    _context,
-    { topics: asked }: ListPartitionReassignmentsRequest,
-  ): Promise<ListPartitionReassignmentsResponse> {
+  async handle({ controller }: Needs, _context, { topics: asked }) {
     const topics = await controller.run(({ image }) => {
       const named: readonly RequestedTopic[] =
         (asked && deduplicate(asked, ({ name }) => name)) ??
@@ -39,12 +34,6 @@ export const listPartitionReassignments = handler({
     })
     return { throttleTimeMs: 0, errorCode: errorCodes.NONE, errorMessage: null, topics }
   },
-  refuse: (_request, errorCode) => ({
-    throttleTimeMs: 0,
-    errorCode,
-    errorMessage: null,
-    topics: [],
-  }),
 })
 
 /**

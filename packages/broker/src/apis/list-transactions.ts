@@ -1,17 +1,12 @@
 // ListTransactions (66, KIP-664): the transactional ids that this broker coordinates. v1 filters by
 // duration (KIP-994), v2 by a pattern (KIP-1152).
 
-import {
-  errorCodes,
-  KafkaError,
-  ListTransactions,
-  type ListTransactionsRequest,
-} from '@klamm/protocol'
+import { errorCodes, KafkaError, ListTransactions } from '@klamm/protocol'
 import { compilePattern, type TopicPattern } from '../coordinator/group/topic-pattern.ts'
 import type { ShardEpoch } from '../coordinator/transaction/core/hanging.ts'
 import { transactionStates } from '../coordinator/transaction/core/transaction.ts'
 import type { ListedTransaction } from '../coordinator/transaction/core/types.ts'
-import { handler, type RequestContext } from '../request/handler.ts'
+import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'transactions' | 'clock'>
@@ -28,7 +23,7 @@ const maxMatchStepsPerTurn = 200_000
 export const listTransactions = handler({
   schema: ListTransactions,
   versions: [0, 2],
-  async handle(needs: Needs, { access, signal }: RequestContext, request: ListTransactionsRequest) {
+  async handle(needs: Needs, { access, signal }, request) {
     const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern } = request
     const pattern = transactionalIdPattern ? compilePattern(transactionalIdPattern) : undefined
     if (typeof pattern === 'string') throw new KafkaError('INVALID_REGULAR_EXPRESSION', pattern)
@@ -52,13 +47,6 @@ export const listTransactions = handler({
       klammShards: before ? searchedShards(before, needs.transactions.shards()) : [],
     }
   },
-  refuse: (_request, errorCode) => ({
-    throttleTimeMs: 0,
-    errorCode,
-    unknownStateFilters: [],
-    transactionStates: [],
-    klammShards: [],
-  }),
 })
 
 type Shards = ReturnType<Needs['transactions']['shards']>

@@ -46,11 +46,7 @@ export const metadata = handler({
   schema: Metadata,
   versions: [0, 13],
   readsMetadata: true,
-  handle(
-    needs: Needs,
-    { apiVersion, access, listenerName, connection },
-    request: MetadataRequest,
-  ): MetadataResponse {
+  handle(needs: Needs, { apiVersion, access, listenerName, connection }, request) {
     const { image } = needs.metadata
     const asking = { access, listenerName, request, connection }
     const isAll = request.topics === null || (apiVersion === 0 && request.topics.length === 0)

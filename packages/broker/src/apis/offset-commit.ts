@@ -5,12 +5,7 @@
 //
 // The commitTimestamp of v1 is ignored, so that a client's wrong clock cannot expire an offset.
 
-import {
-  KafkaError,
-  OffsetCommit,
-  type OffsetCommitRequest,
-  type OffsetCommitResponse,
-} from '@klamm/protocol'
+import { KafkaError, OffsetCommit } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import { commitResponse, commitTopics } from './commit-topics.ts'
 import type { BrokerServices } from './services.ts'
@@ -20,11 +15,7 @@ type Needs = Pick<BrokerServices, 'groups' | 'metadata' | 'hasCaughtUp'>
 export const offsetCommit = handler({
   schema: OffsetCommit,
   versions: [1, 10],
-  async handle(
-    { groups, metadata, hasCaughtUp }: Needs,
-    { apiVersion, signal },
-    request: OffsetCommitRequest,
-  ): Promise<OffsetCommitResponse> {
+  async handle({ groups, metadata, hasCaughtUp }: Needs, { apiVersion, signal }, request) {
     // With stale metadata, clients would conclude that existing topics do not exist.
     if (!hasCaughtUp()) throw new KafkaError('NOT_COORDINATOR', 'the broker is loading metadata')
     const naming = { image: metadata.image, isById: apiVersion >= 10 }

@@ -1,12 +1,7 @@
 // OffsetDelete (47, KIP-496): deletes a group's offsets for topics that it is not subscribed to.
 
-import {
-  errorCodes,
-  OffsetDelete,
-  type OffsetDeleteRequest,
-  type OffsetDeleteResponse,
-} from '@klamm/protocol'
-import { handler } from '../request/handler.ts'
+import { errorCodes, OffsetDelete } from '@klamm/protocol'
+import { emptyResponse, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups' | 'metadata'>
@@ -14,11 +9,7 @@ type Needs = Pick<BrokerServices, 'groups' | 'metadata'>
 export const offsetDelete = handler({
   schema: OffsetDelete,
   versions: [0, 0],
-  async handle(
-    { groups, metadata }: Needs,
-    context,
-    request: OffsetDeleteRequest,
-  ): Promise<OffsetDeleteResponse> {
+  async handle({ groups, metadata }: Needs, context, request) {
     const { groupId } = request
     const topics = request.topics.map(({ name, partitions }) => {
       const existing = metadata.image.topics.byName(name)?.partitions
@@ -26,7 +17,7 @@ export const offsetDelete = handler({
       return { topic: name, partitions: indexes.filter(index => existing?.[index] !== undefined) }
     })
     const reply = await groups.deleteOffsets({ groupId, topics }, context.signal)
-    if (reply.error !== 'NONE') return refused(errorCodes[reply.error])
+    if (reply.error !== 'NONE') return emptyResponse(OffsetDelete, errorCodes[reply.error])
     const answers = request.topics.map(({ name, partitions }, i) => {
       const results = new Map(
         reply.topics[i]?.partitions.map(({ partition, error }) => [partition, error]),
@@ -42,14 +33,10 @@ export const offsetDelete = handler({
     return { errorCode: errorCodes.NONE, throttleTimeMs: 0, topics: answers }
   },
   refuse: ({ topics }, errorCode) => ({
-    ...refused(errorCode),
+    ...emptyResponse(OffsetDelete, errorCode),
     topics: topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
     })),
   }),
 })
-
-function refused(errorCode: number): OffsetDeleteResponse {
-  return { errorCode, throttleTimeMs: 0, topics: [] }
-}

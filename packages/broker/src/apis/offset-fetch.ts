@@ -40,7 +40,7 @@ interface RequestedTopic {
 export const offsetFetch = handler({
   schema: OffsetFetch,
   versions: [1, 10],
-  async handle(needs: Needs, context, request: OffsetFetchRequest): Promise<OffsetFetchResponse> {
+  async handle(needs: Needs, context, request) {
     const asked = deduplicate(groupsOf(request, context.apiVersion), ({ groupId }) => groupId)
     // Another broker may have taken over as coordinator without this broker knowing. We would then
     // return stale offsets, because we read them from local state. To rule that out, first confirm

@@ -2,16 +2,11 @@
 // would lose, and then confirms it. It needs no controller.
 
 import { addressText } from '@klamm/base/env'
-import {
-  errorCodes,
-  RecoverQuorum,
-  type RecoverQuorumRequest,
-  type RecoverQuorumResponse,
-} from '@klamm/protocol'
+import { errorCodes, RecoverQuorum, type RecoverQuorumResponse } from '@klamm/protocol'
 import { peerListener } from '../config/listeners.ts'
 import { isCompleteOn } from '../disaster/core/survivor.ts'
 import type { LivePlan } from '../disaster/live-recovery.ts'
-import { handler } from '../request/handler.ts'
+import { emptyResponse, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 import { endpointFor } from './topic-view.ts'
 
@@ -26,15 +21,15 @@ export const recoverQuorum = handler({
   async handle(
     { brokerId, clusterId, hasCaughtUp, metadata, recovery }: Needs,
     { principal, listenerName, signal },
-    { confirmedPlanId }: RecoverQuorumRequest,
-  ): Promise<RecoverQuorumResponse> {
+    { confirmedPlanId },
+  ) {
     const plan = await (confirmedPlanId === null
       ? recovery.plan(signal)
       : recovery.confirm(confirmedPlanId, `${principal.type}:${principal.name}`, signal))
     const { failure = null, ...status } = recovery.status
     const { controllerId, image } = metadata
     return {
-      ...emptyResponse(),
+      ...withoutPlan(errorCodes.NONE),
       ...status,
       clusterId,
       brokerId,
@@ -43,17 +38,12 @@ export const recoverQuorum = handler({
       ...(typeof plan === 'string' ? { obstacle: plan } : fieldsOf(plan, listenerName)),
     }
   },
-  refuse: (_request, errorCode) => ({ ...emptyResponse(), errorCode }),
+  refuse: (_request, errorCode) => withoutPlan(errorCode),
 })
 
-function emptyResponse(): RecoverQuorumResponse {
-  return {
-    ...{ throttleTimeMs: 0, errorCode: errorCodes.NONE, clusterId: '', brokerId: -1 },
-    ...{ generation: 0, isServing: false, isRecovering: false, failure: null, obstacle: null },
-    ...{ planId: '', metadataEpoch: -1, metadataOffset: -1, partitionCount: 0 },
-    ...{ brokers: [], losses: [], queues: [], warnings: [] },
-    ...{ mayLackWrites: true, lastContactMs: -1, backupState: 'unknown', backupPointMs: -1 },
-  }
+function withoutPlan(errorCode: number): RecoverQuorumResponse {
+  const unknown = { brokerId: -1, metadataEpoch: -1, metadataOffset: -1 }
+  return { ...emptyResponse(RecoverQuorum, errorCode), ...unknown }
 }
 
 function fieldsOf(

@@ -2,11 +2,7 @@
 // for a broker that is being decommissioned. If the broker keeps running, the cluster may
 // automatically make it a voter again.
 
-import {
-  RemoveRaftVoter,
-  type RemoveRaftVoterRequest,
-  type RemoveRaftVoterResponse,
-} from '@klamm/protocol'
+import { RemoveRaftVoter } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 import { handleVoterChange } from './voter-change.ts'
@@ -24,14 +20,9 @@ export const removeRaftVoter = handler({
   versions: [0, 0],
   runsOn: 'controller',
   isIdempotent: false,
-  handle(
-    needs: Needs,
-    { signal },
-    request: RemoveRaftVoterRequest,
-  ): Promise<RemoveRaftVoterResponse> {
+  handle(needs: Needs, { signal }, request) {
     const { clusterId, voterId: nodeId, voterDirectoryId: directoryId } = request
     const change = { kind: 'removeVoter', voter: { nodeId, directoryId } } as const
     return handleVoterChange(needs, change, { clusterId, timeoutMs, signal })
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null }),
 })

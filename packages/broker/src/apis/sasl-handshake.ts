@@ -3,7 +3,7 @@
 // uses v1 (KIP-152), but still requires the broker to advertise v0.
 
 import { errorCodes, SaslHandshake } from '@klamm/protocol'
-import { type Handler, handler } from '../request/handler.ts'
+import { emptyResponse, type Handler, handler } from '../request/handler.ts'
 
 export const saslHandshake: Handler<unknown, typeof SaslHandshake> = handler({
   schema: SaslHandshake,
@@ -11,11 +11,6 @@ export const saslHandshake: Handler<unknown, typeof SaslHandshake> = handler({
   readsMetadata: true,
   handle: (_needs: unknown, { sasl, apiVersion }, { mechanism }) =>
     sasl === undefined
-      ? refused(errorCodes.ILLEGAL_SASL_STATE)
+      ? emptyResponse(SaslHandshake, errorCodes.ILLEGAL_SASL_STATE)
       : sasl.handshake(mechanism, { hasBareTokens: apiVersion === 0 }),
-  refuse: (_request, errorCode) => refused(errorCode),
 })
-
-function refused(errorCode: number) {
-  return { errorCode, mechanisms: [] }
-}

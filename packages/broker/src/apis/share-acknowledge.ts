@@ -27,5 +27,4 @@ export const shareAcknowledge: Handler<ShareNeeds, typeof ShareAcknowledge> = ha
       nodeEndpoints: endpointsOf(needs, context, result.acknowledged),
     }
   },
-  refuse: (_request, errorCode) => refusal(errorCode),
 })

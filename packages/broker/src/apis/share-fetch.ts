@@ -67,7 +67,6 @@ export const shareFetch: Handler<Needs, typeof ShareFetch> = handler({
       nodeEndpoints: endpointsOf(needs, context, [...result.acknowledged, ...errors]),
     }
   },
-  refuse: (_request, errorCode) => refusal(errorCode),
 })
 
 function problemOf(request: ShareFetchRequest): string | undefined {

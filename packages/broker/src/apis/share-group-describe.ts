@@ -1,12 +1,7 @@
 // ShareGroupDescribe (77, KIP-932): returns the members and assignments of share groups. For every
 // member, the response reports the current group epoch and the member's assignment in that epoch.
 
-import {
-  errorCodes,
-  ShareGroupDescribe,
-  type ShareGroupDescribeRequest,
-  type ShareGroupDescribeResponse,
-} from '@klamm/protocol'
+import { errorCodes, ShareGroupDescribe, type ShareGroupDescribeResponse } from '@klamm/protocol'
 import type { DescribedShareGroup } from '../coordinator/group/core/share/types.ts'
 import { handler } from '../request/handler.ts'
 import type { Access } from '../security/authorization/access.ts'
@@ -21,11 +16,7 @@ type GroupResponse = ShareGroupDescribeResponse['groups'][number]
 export const shareGroupDescribe = handler({
   schema: ShareGroupDescribe,
   versions: [1, 1],
-  async handle(
-    needs: Needs,
-    { access, signal },
-    request: ShareGroupDescribeRequest,
-  ): Promise<ShareGroupDescribeResponse> {
+  async handle(needs: Needs, { access, signal }, request) {
     const describe = async (groupId: string): Promise<GroupResponse> => {
       const failure = shareGroupsFailure(needs) ?? groupIdFailure(groupId)
       const group = failure

@@ -1,16 +1,12 @@
 // ShareGroupHeartbeat (76, KIP-932): a member of a share group joins, renews its session, receives
 // its assignment, and leaves. v0 was an early access version that Kafka has withdrawn.
 
-import {
-  ShareGroupHeartbeat,
-  type ShareGroupHeartbeatRequest,
-  type ShareGroupHeartbeatResponse,
-} from '@klamm/protocol'
+import { ShareGroupHeartbeat } from '@klamm/protocol'
 import { failedHeartbeat } from '../coordinator/group/core/consumer/types.ts'
 import { handler } from '../request/handler.ts'
 import { owner } from '../security/principal.ts'
 import { hostOf } from '../security/remote-host.ts'
-import { heartbeatResponse, refusedHeartbeat } from './consumer-group-heartbeat.ts'
+import { heartbeatResponse } from './consumer-group-heartbeat.ts'
 import type { BrokerServices } from './services.ts'
 import { shareGroupsFailure } from './share-group-errors.ts'
 
@@ -19,11 +15,7 @@ type Needs = Pick<BrokerServices, 'shareGroups' | 'metadata' | 'hasCaughtUp'>
 export const shareGroupHeartbeat = handler({
   schema: ShareGroupHeartbeat,
   versions: [1, 1],
-  async handle(
-    needs: Needs,
-    context,
-    request: ShareGroupHeartbeatRequest,
-  ): Promise<ShareGroupHeartbeatResponse> {
+  async handle(needs: Needs, context, request) {
     const failure = shareGroupsFailure(needs)
     if (failure !== undefined) return heartbeatResponse(failedHeartbeat(failure))
     const call = {
@@ -38,5 +30,4 @@ export const shareGroupHeartbeat = handler({
     }
     return heartbeatResponse(await needs.shareGroups.heartbeat(call, context.signal))
   },
-  refuse: (_request, errorCode) => refusedHeartbeat(errorCode),
 })

@@ -1,13 +1,7 @@
 // ShareState (10010, Klamm only): partition leaders load and write the state of share partitions,
 // and group coordinators initialize, describe, reset and delete that state. Inter-broker only.
 
-import {
-  errorCodes,
-  KafkaError,
-  ShareState,
-  type ShareStateRequest,
-  type ShareStateResponse,
-} from '@klamm/protocol'
+import { errorCodes, KafkaError, ShareState } from '@klamm/protocol'
 import { stateActions } from '../coordinator/share/core/types.ts'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
@@ -18,16 +12,11 @@ export const shareState = handler({
   schema: ShareState,
   versions: [0, 0],
   allowedCallers: 'peer',
-  async handle(
-    { shareCoordinator }: Needs,
-    { signal },
-    request: ShareStateRequest,
-  ): Promise<ShareStateResponse> {
+  async handle({ shareCoordinator }: Needs, { signal }, request) {
     const action = stateActions[request.action]
     if (action === undefined)
       throw new KafkaError('INVALID_REQUEST', `unknown ShareState action ${request.action}`)
     const { epoch, partitions } = await shareCoordinator.run({ ...request, action }, signal)
     return { errorCode: errorCodes.NONE, epoch, partitions }
   },
-  refuse: (_request, errorCode) => ({ errorCode, epoch: 0, partitions: [] }),
 })

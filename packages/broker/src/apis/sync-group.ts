@@ -3,13 +3,8 @@
 // static members (KIP-345), v4 is the first flexible version, and v5 adds the protocol type and
 // name (KIP-559).
 
-import {
-  errorCodes,
-  SyncGroup,
-  type SyncGroupRequest,
-  type SyncGroupResponse,
-} from '@klamm/protocol'
-import { handler } from '../request/handler.ts'
+import { errorCodes, SyncGroup } from '@klamm/protocol'
+import { emptyResponse, handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'groups'>
@@ -17,10 +12,10 @@ type Needs = Pick<BrokerServices, 'groups'>
 export const syncGroup = handler({
   schema: SyncGroup,
   versions: [0, 5],
-  async handle({ groups }: Needs, context, request: SyncGroupRequest): Promise<SyncGroupResponse> {
+  async handle({ groups }: Needs, context, request) {
     const { protocolType, protocolName } = request
     if (context.apiVersion >= 5 && (protocolType === null || protocolName === null)) {
-      return refused(errorCodes.INCONSISTENT_GROUP_PROTOCOL)
+      return emptyResponse(SyncGroup, errorCodes.INCONSISTENT_GROUP_PROTOCOL)
     }
     const reply = await groups.syncGroup(
       {
@@ -46,15 +41,4 @@ export const syncGroup = handler({
       assignment: reply.assignment,
     }
   },
-  refuse: (_request, errorCode) => refused(errorCode),
 })
-
-function refused(errorCode: number): SyncGroupResponse {
-  return {
-    throttleTimeMs: 0,
-    errorCode,
-    protocolType: null,
-    protocolName: null,
-    assignment: new Uint8Array(0),
-  }
-}

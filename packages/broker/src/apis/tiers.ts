@@ -1,6 +1,6 @@
 // Tiers (10012, Klamm only): a leader's requests about its tiered partitions. Inter-broker only.
 
-import { errorCodes, Tiers, type TiersRequest, type TiersResponse } from '@klamm/protocol'
+import { errorCodes, Tiers } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -10,8 +10,7 @@ export const tiers = handler({
   schema: Tiers,
   versions: [0, 0],
   allowedCallers: 'peer',
-  async handle(needs: Needs, _context, { body }: TiersRequest): Promise<TiersResponse> {
+  async handle(needs: Needs, _context, { body }) {
     return { errorCode: errorCodes.NONE, body: await needs.tiers.answer(body) }
   },
-  refuse: (_request, errorCode) => ({ errorCode, body: new Uint8Array(0) }),
 })

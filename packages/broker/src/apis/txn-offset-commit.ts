@@ -4,13 +4,7 @@
 // TRANSACTION_ABORTABLE. With v5, the broker adds the group's partition of __consumer_offsets to
 // the transaction (KIP-890). v6 adds topic ids, STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
 
-import {
-  type ErrorName,
-  KafkaError,
-  TxnOffsetCommit,
-  type TxnOffsetCommitRequest,
-  type TxnOffsetCommitResponse,
-} from '@klamm/protocol'
+import { type ErrorName, KafkaError, TxnOffsetCommit } from '@klamm/protocol'
 import { offsetsTopic } from '../coordinator/group/group-config.ts'
 import { handler } from '../request/handler.ts'
 import { commitResponse, commitTopics } from './commit-topics.ts'
@@ -27,8 +21,8 @@ export const txnOffsetCommit = handler({
   async handle(
     { groups, metadata, hasCaughtUp, partitions, transactionVerifier }: Needs,
     { apiVersion, signal },
-    request: TxnOffsetCommitRequest,
-  ): Promise<TxnOffsetCommitResponse> {
+    request,
+  ) {
     // With stale metadata, clients would conclude that existing topics do not exist.
     if (!hasCaughtUp()) throw new KafkaError('NOT_COORDINATOR', 'the broker is loading metadata')
     const { transactionalId, groupId, producerId, producerEpoch } = request

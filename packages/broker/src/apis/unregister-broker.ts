@@ -3,12 +3,7 @@
 // again. The request is rejected if the broker is still active and is the only eligible leader of
 // a partition.
 
-import {
-  errorCodes,
-  UnregisterBroker,
-  type UnregisterBrokerRequest,
-  type UnregisterBrokerResponse,
-} from '@klamm/protocol'
+import { errorCodes, UnregisterBroker } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -19,13 +14,8 @@ export const unregisterBroker = handler({
   versions: [0, 0],
   runsOn: 'controller',
   isIdempotent: false,
-  async handle(
-    { controller }: Needs,
-    _context,
-    { brokerId }: UnregisterBrokerRequest,
-  ): Promise<UnregisterBrokerResponse> {
+  async handle({ controller }: Needs, _context, { brokerId }) {
     const { error, message } = await controller.run(active => active.unregisterBroker(brokerId))
     return { throttleTimeMs: 0, errorCode: errorCodes[error], errorMessage: message ?? null }
   },
-  refuse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null }),
 })

@@ -18,7 +18,7 @@ export const updateFeatures = handler({
   schema: UpdateFeatures,
   versions: [0, 2],
   runsOn: 'controller',
-  async handle({ controller }: Needs, { apiVersion }, request: UpdateFeaturesRequest) {
+  async handle({ controller }: Needs, { apiVersion }, request) {
     const updates = request.featureUpdates.map(update => {
       const isUp = apiVersion === 0 ? !update.allowDowngrade : update.upgradeType === upgrade
       const direction = isUp ? 'up' : 'down'

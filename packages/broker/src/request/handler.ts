@@ -1,7 +1,13 @@
 // The interface of an API handler, and the request context that it receives.
 
 import { assert, type BufferOwner } from '@klamm/base'
-import type { ApiSchema, ErrorName, RequestOf, ResponseOf } from '@klamm/protocol'
+import {
+  type ApiSchema,
+  defaultsOf,
+  type ErrorName,
+  type RequestOf,
+  type ResponseOf,
+} from '@klamm/protocol'
 import type { Connection } from '../network/connection.ts'
 import type { ListenerKind } from '../network/listener-kind.ts'
 import type { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
@@ -99,36 +105,38 @@ export class CloseConnection extends Error {
   override readonly name = 'CloseConnection'
 }
 
-interface Definition<Needs, S extends ServedSchema> {
-  readonly schema: S
-  readonly versions: readonly [number, number]
-  readonly runsOn?: 'broker' | 'controller'
-  readonly allowedCallers?: 'anyone' | 'peer'
-  readonly isIdempotent?: boolean
-  readonly readsMetadata?: boolean
-  readonly pacesItself?: boolean
-  readonly handle: Handler<Needs, S>['handle']
-  readonly refuse: Handler<Needs, S>['refuse']
-}
+type Definition<Needs, S extends ServedSchema> = Partial<Handler<Needs, S>> &
+  Pick<Handler<Needs, S>, 'schema' | 'versions' | 'handle'>
 
 /**
  * Defines a handler. By default, `runsOn` is 'broker', `allowedCallers` is 'anyone',
- * `isIdempotent` is true and `readsMetadata` is false.
+ * `isIdempotent` is true, `readsMetadata` is false, and `refuse` returns `emptyResponse`.
  */
 export function handler<Needs, S extends ServedSchema>(
   definition: Definition<Needs, S>,
 ): Handler<Needs, S> {
-  const [first, last] = definition.versions
-  const [known, newest] = definition.schema.versions
+  const { schema, versions, refuse } = definition
+  const [first, last] = versions
+  const [known, newest] = schema.versions
   assert(
     known <= first && first <= last && last <= newest,
     'a handler must support only versions that its schema defines',
+  )
+  assert(
+    refuse !== undefined || 'errorCode' in schema.response,
+    'a handler must define `refuse` if its response has no top-level error code',
   )
   return {
     runsOn: 'broker',
     allowedCallers: 'anyone',
     isIdempotent: true,
     readsMetadata: false,
+    refuse: (_request, errorCode) => emptyResponse(schema, errorCode),
     ...definition,
   }
+}
+
+/** The response with this top-level error code, and every other field at its default. */
+export function emptyResponse<S extends ApiSchema>(schema: S, errorCode: number): ResponseOf<S> {
+  return { ...defaultsOf<S['response']>(schema.response), errorCode }
 }

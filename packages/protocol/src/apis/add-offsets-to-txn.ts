@@ -1,6 +1,6 @@
 // AddOffsetsToTxn (key 25): requests and responses in every version.
 
-import { apiSchema, int16, int32, int64, type Message, string } from '../schema.ts'
+import { apiSchema, int16, int32, int64, string } from '../schema.ts'
 
 /**
  * Adds a group's partition of `__consumer_offsets` to a transaction (KIP-98).
@@ -25,5 +25,3 @@ export const AddOffsetsToTxn = apiSchema({
     errorCode: int16(),
   },
 })
-
-export interface AddOffsetsToTxnRequest extends Message<typeof AddOffsetsToTxn.request> {}

@@ -6,7 +6,6 @@ import {
   bool,
   int16,
   int32,
-  type Message,
   nullableString,
   string,
   uint16,
@@ -42,6 +41,3 @@ export const AddRaftVoter = apiSchema({
     errorMessage: nullableString(),
   },
 })
-
-export interface AddRaftVoterRequest extends Message<typeof AddRaftVoter.request> {}
-export interface AddRaftVoterResponse extends Message<typeof AddRaftVoter.response> {}

@@ -1,6 +1,6 @@
 // AllocateProducerIds (key 67): requests and responses in every version.
 
-import { apiSchema, int16, int32, int64, type Message } from '../schema.ts'
+import { apiSchema, int16, int32, int64 } from '../schema.ts'
 
 /** A broker asks the controller for a block of producer ids (KIP-730). */
 export const AllocateProducerIds = apiSchema({
@@ -22,6 +22,3 @@ export const AllocateProducerIds = apiSchema({
     producerIdLen: int32(),
   },
 })
-
-export interface AllocateProducerIdsRequest extends Message<typeof AllocateProducerIds.request> {}
-export interface AllocateProducerIdsResponse extends Message<typeof AllocateProducerIds.response> {}

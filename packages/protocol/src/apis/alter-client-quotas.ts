@@ -1,16 +1,6 @@
 // AlterClientQuotas (key 49): requests and responses in every version.
 
-import {
-  apiSchema,
-  array,
-  bool,
-  float64,
-  int16,
-  int32,
-  type Message,
-  nullableString,
-  string,
-} from '../schema.ts'
+import { apiSchema, array, bool, float64, int16, int32, nullableString, string } from '../schema.ts'
 
 /**
  * Changes the quotas of users, client ids and IP addresses (KIP-546).
@@ -51,6 +41,3 @@ export const AlterClientQuotas = apiSchema({
     }),
   },
 })
-
-export interface AlterClientQuotasRequest extends Message<typeof AlterClientQuotas.request> {}
-export interface AlterClientQuotasResponse extends Message<typeof AlterClientQuotas.response> {}

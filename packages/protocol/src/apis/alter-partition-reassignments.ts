@@ -6,7 +6,6 @@ import {
   bool,
   int16,
   int32,
-  type Message,
   nullableArray,
   nullableString,
   string,
@@ -50,8 +49,3 @@ export const AlterPartitionReassignments = apiSchema({
     }),
   },
 })
-
-export interface AlterPartitionReassignmentsRequest
-  extends Message<typeof AlterPartitionReassignments.request> {}
-export interface AlterPartitionReassignmentsResponse
-  extends Message<typeof AlterPartitionReassignments.response> {}

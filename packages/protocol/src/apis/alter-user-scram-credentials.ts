@@ -64,5 +64,3 @@ export const AlterUserScramCredentials = apiSchema({
 
 export interface AlterUserScramCredentialsRequest
   extends Message<typeof AlterUserScramCredentials.request> {}
-export interface AlterUserScramCredentialsResponse
-  extends Message<typeof AlterUserScramCredentials.response> {}

@@ -1,6 +1,6 @@
 // BackupRound (key 10011, Klamm's own): requests and responses in every version.
 
-import { apiSchema, bytes, int16, type Message } from '../schema.ts'
+import { apiSchema, bytes, int16 } from '../schema.ts'
 
 /**
  * The active controller sends this request for each step of a restore point. The bodies are the
@@ -14,6 +14,3 @@ export const BackupRound = apiSchema({
   request: { body: bytes() },
   response: { errorCode: int16(), body: bytes() },
 })
-
-export interface BackupRoundRequest extends Message<typeof BackupRound.request> {}
-export interface BackupRoundResponse extends Message<typeof BackupRound.response> {}

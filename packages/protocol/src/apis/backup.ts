@@ -36,5 +36,4 @@ export const Backup = apiSchema({
   },
 })
 
-export interface BackupRequest extends Message<typeof Backup.request> {}
 export interface BackupResponse extends Message<typeof Backup.response> {}

@@ -8,7 +8,6 @@ import {
   int16,
   int32,
   int64,
-  type Message,
   nullableArray,
   uuid,
 } from '../schema.ts'
@@ -67,6 +66,3 @@ export const BrokerHeartbeat = apiSchema({
     klammHandOver: int8({ tag: 10_000 }),
   },
 })
-
-export interface BrokerHeartbeatRequest extends Message<typeof BrokerHeartbeat.request> {}
-export interface BrokerHeartbeatResponse extends Message<typeof BrokerHeartbeat.response> {}

@@ -58,4 +58,3 @@ export const BrokerRegistration = apiSchema({
 })
 
 export interface BrokerRegistrationRequest extends Message<typeof BrokerRegistration.request> {}
-export interface BrokerRegistrationResponse extends Message<typeof BrokerRegistration.response> {}

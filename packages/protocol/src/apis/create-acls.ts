@@ -1,15 +1,6 @@
 // CreateAcls (key 30): requests and responses in every version.
 
-import {
-  apiSchema,
-  array,
-  int8,
-  int16,
-  int32,
-  type Message,
-  nullableString,
-  string,
-} from '../schema.ts'
+import { apiSchema, array, int8, int16, int32, nullableString, string } from '../schema.ts'
 
 /**
  * Creates ACLs (KIP-140).
@@ -44,6 +35,3 @@ export const CreateAcls = apiSchema({
     }),
   },
 })
-
-export interface CreateAclsRequest extends Message<typeof CreateAcls.request> {}
-export interface CreateAclsResponse extends Message<typeof CreateAcls.response> {}

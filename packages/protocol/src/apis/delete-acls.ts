@@ -55,5 +55,4 @@ export const DeleteAcls = apiSchema({
   },
 })
 
-export interface DeleteAclsRequest extends Message<typeof DeleteAcls.request> {}
 export interface DeleteAclsResponse extends Message<typeof DeleteAcls.response> {}

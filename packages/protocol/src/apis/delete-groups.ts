@@ -1,6 +1,6 @@
 // DeleteGroups (key 42): requests and responses in every version.
 
-import { apiSchema, array, int16, int32, type Message, string } from '../schema.ts'
+import { apiSchema, array, int16, int32, string } from '../schema.ts'
 
 /**
  * Deletes empty groups with their offsets (KIP-229).
@@ -25,6 +25,3 @@ export const DeleteGroups = apiSchema({
     }),
   },
 })
-
-export interface DeleteGroupsRequest extends Message<typeof DeleteGroups.request> {}
-export interface DeleteGroupsResponse extends Message<typeof DeleteGroups.response> {}

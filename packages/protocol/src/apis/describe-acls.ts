@@ -55,5 +55,4 @@ export const DescribeAcls = apiSchema({
   },
 })
 
-export interface DescribeAclsRequest extends Message<typeof DescribeAcls.request> {}
 export interface DescribeAclsResponse extends Message<typeof DescribeAcls.response> {}

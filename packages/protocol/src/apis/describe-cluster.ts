@@ -91,5 +91,4 @@ export const DescribeCluster = apiSchema({
   },
 })
 
-export interface DescribeClusterRequest extends Message<typeof DescribeCluster.request> {}
 export interface DescribeClusterResponse extends Message<typeof DescribeCluster.response> {}

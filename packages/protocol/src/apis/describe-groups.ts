@@ -58,5 +58,4 @@ export const DescribeGroups = apiSchema({
   },
 })
 
-export interface DescribeGroupsRequest extends Message<typeof DescribeGroups.request> {}
 export interface DescribeGroupsResponse extends Message<typeof DescribeGroups.response> {}

@@ -46,5 +46,4 @@ export const DescribeProducers = apiSchema({
   },
 })
 
-export interface DescribeProducersRequest extends Message<typeof DescribeProducers.request> {}
 export interface DescribeProducersResponse extends Message<typeof DescribeProducers.response> {}

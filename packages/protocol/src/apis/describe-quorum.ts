@@ -72,5 +72,4 @@ export const DescribeQuorum = apiSchema({
   },
 })
 
-export interface DescribeQuorumRequest extends Message<typeof DescribeQuorum.request> {}
 export interface DescribeQuorumResponse extends Message<typeof DescribeQuorum.response> {}

@@ -33,6 +33,5 @@ export const DescribeTransactions = apiSchema({
   },
 })
 
-export interface DescribeTransactionsRequest extends Message<typeof DescribeTransactions.request> {}
 export interface DescribeTransactionsResponse
   extends Message<typeof DescribeTransactions.response> {}

@@ -42,7 +42,5 @@ export const DescribeUserScramCredentials = apiSchema({
   },
 })
 
-export interface DescribeUserScramCredentialsRequest
-  extends Message<typeof DescribeUserScramCredentials.request> {}
 export interface DescribeUserScramCredentialsResponse
   extends Message<typeof DescribeUserScramCredentials.response> {}

@@ -1,6 +1,6 @@
 // EndTxn (key 26): requests and responses in every version.
 
-import { apiSchema, bool, int16, int32, int64, type Message, string } from '../schema.ts'
+import { apiSchema, bool, int16, int32, int64, string } from '../schema.ts'
 
 /**
  * Commits or aborts a transaction (KIP-98).
@@ -30,5 +30,3 @@ export const EndTxn = apiSchema({
     producerEpoch: int16({ since: 5, default: -1 }),
   },
 })
-
-export interface EndTxnRequest extends Message<typeof EndTxn.request> {}

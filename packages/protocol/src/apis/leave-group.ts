@@ -1,6 +1,6 @@
 // LeaveGroup (key 13): requests and responses in every version.
 
-import { apiSchema, array, int16, int32, type Message, nullableString, string } from '../schema.ts'
+import { apiSchema, array, int16, int32, nullableString, string } from '../schema.ts'
 
 /**
  * Removes members from a group without waiting for their session timeout.
@@ -43,6 +43,3 @@ export const LeaveGroup = apiSchema({
     ),
   },
 })
-
-export interface LeaveGroupRequest extends Message<typeof LeaveGroup.request> {}
-export interface LeaveGroupResponse extends Message<typeof LeaveGroup.response> {}

@@ -1,6 +1,6 @@
 // ListConfigResources (key 74): requests and responses in every version.
 
-import { apiSchema, array, int8, int16, int32, type Message, string } from '../schema.ts'
+import { apiSchema, array, int8, int16, int32, string } from '../schema.ts'
 
 /**
  * Lists the resources that have dynamic configs.
@@ -26,6 +26,3 @@ export const ListConfigResources = apiSchema({
     }),
   },
 })
-
-export interface ListConfigResourcesRequest extends Message<typeof ListConfigResources.request> {}
-export interface ListConfigResourcesResponse extends Message<typeof ListConfigResources.response> {}

@@ -45,7 +45,5 @@ export const ListPartitionReassignments = apiSchema({
   },
 })
 
-export interface ListPartitionReassignmentsRequest
-  extends Message<typeof ListPartitionReassignments.request> {}
 export interface ListPartitionReassignmentsResponse
   extends Message<typeof ListPartitionReassignments.response> {}

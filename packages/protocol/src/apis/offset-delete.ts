@@ -32,4 +32,3 @@ export const OffsetDelete = apiSchema({
 })
 
 export interface OffsetDeleteRequest extends Message<typeof OffsetDelete.request> {}
-export interface OffsetDeleteResponse extends Message<typeof OffsetDelete.response> {}

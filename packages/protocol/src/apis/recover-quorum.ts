@@ -77,5 +77,4 @@ export const RecoverQuorum = apiSchema({
   },
 })
 
-export interface RecoverQuorumRequest extends Message<typeof RecoverQuorum.request> {}
 export interface RecoverQuorumResponse extends Message<typeof RecoverQuorum.response> {}

@@ -1,6 +1,6 @@
 // RemoveRaftVoter (key 81): requests and responses in every version.
 
-import { apiSchema, int16, int32, type Message, nullableString, uuid } from '../schema.ts'
+import { apiSchema, int16, int32, nullableString, uuid } from '../schema.ts'
 
 /** Removes a voter from the metadata quorum (KIP-853). */
 export const RemoveRaftVoter = apiSchema({
@@ -20,6 +20,3 @@ export const RemoveRaftVoter = apiSchema({
     errorMessage: nullableString(),
   },
 })
-
-export interface RemoveRaftVoterRequest extends Message<typeof RemoveRaftVoter.request> {}
-export interface RemoveRaftVoterResponse extends Message<typeof RemoveRaftVoter.response> {}

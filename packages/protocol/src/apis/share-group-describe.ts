@@ -60,5 +60,4 @@ export const ShareGroupDescribe = apiSchema({
   },
 })
 
-export interface ShareGroupDescribeRequest extends Message<typeof ShareGroupDescribe.request> {}
 export interface ShareGroupDescribeResponse extends Message<typeof ShareGroupDescribe.response> {}

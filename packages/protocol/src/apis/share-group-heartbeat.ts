@@ -5,7 +5,6 @@ import {
   array,
   int16,
   int32,
-  type Message,
   nullableArray,
   nullableString,
   nullableStruct,
@@ -46,6 +45,3 @@ export const ShareGroupHeartbeat = apiSchema({
     }),
   },
 })
-
-export interface ShareGroupHeartbeatRequest extends Message<typeof ShareGroupHeartbeat.request> {}
-export interface ShareGroupHeartbeatResponse extends Message<typeof ShareGroupHeartbeat.response> {}

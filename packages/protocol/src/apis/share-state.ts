@@ -1,16 +1,6 @@
 // ShareState (key 10010, Klamm's own): requests and responses in every version.
 
-import {
-  apiSchema,
-  array,
-  int8,
-  int16,
-  int32,
-  int64,
-  type Message,
-  string,
-  uuid,
-} from '../schema.ts'
+import { apiSchema, array, int8, int16, int32, int64, string, uuid } from '../schema.ts'
 import { sharePartitionFields } from '../share-records.ts'
 
 const partition = { topicId: uuid(), partition: int32(), ...sharePartitionFields }
@@ -48,6 +38,3 @@ export const ShareState = apiSchema({
     partitions: array({ ...partition, errorCode: int16() }),
   },
 })
-
-export interface ShareStateRequest extends Message<typeof ShareState.request> {}
-export interface ShareStateResponse extends Message<typeof ShareState.response> {}

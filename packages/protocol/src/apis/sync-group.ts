@@ -47,5 +47,4 @@ export const SyncGroup = apiSchema({
   },
 })
 
-export interface SyncGroupRequest extends Message<typeof SyncGroup.request> {}
 export interface SyncGroupResponse extends Message<typeof SyncGroup.response> {}

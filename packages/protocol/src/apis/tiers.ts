@@ -1,6 +1,6 @@
 // Tiers (key 10012, Klamm's own): requests and responses in every version.
 
-import { apiSchema, bytes, int16, type Message } from '../schema.ts'
+import { apiSchema, bytes, int16 } from '../schema.ts'
 
 /**
  * The leader of a tiered partition sends this request to the active controller, to move the
@@ -14,6 +14,3 @@ export const Tiers = apiSchema({
   request: { body: bytes() },
   response: { errorCode: int16(), body: bytes() },
 })
-
-export interface TiersRequest extends Message<typeof Tiers.request> {}
-export interface TiersResponse extends Message<typeof Tiers.response> {}

@@ -60,4 +60,3 @@ export const TxnOffsetCommit = apiSchema({
 })
 
 export interface TxnOffsetCommitRequest extends Message<typeof TxnOffsetCommit.request> {}
-export interface TxnOffsetCommitResponse extends Message<typeof TxnOffsetCommit.response> {}

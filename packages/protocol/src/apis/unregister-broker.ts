@@ -1,6 +1,6 @@
 // UnregisterBroker (key 64): requests and responses in every version.
 
-import { apiSchema, int16, int32, type Message, nullableString } from '../schema.ts'
+import { apiSchema, int16, int32, nullableString } from '../schema.ts'
 
 /** Removes a decommissioned broker from the cluster metadata (KIP-631). */
 export const UnregisterBroker = apiSchema({
@@ -18,6 +18,3 @@ export const UnregisterBroker = apiSchema({
     errorMessage: nullableString(),
   },
 })
-
-export interface UnregisterBrokerRequest extends Message<typeof UnregisterBroker.request> {}
-export interface UnregisterBrokerResponse extends Message<typeof UnregisterBroker.response> {}

@@ -4,9 +4,9 @@
 
 import { concatBytes } from '@klamm/base'
 import {
-  type ApiSchema,
   decodeRequest,
   decodeResponse,
+  defaultsOf,
   encodeRequest,
   encodeResponse,
   errorCodes,
@@ -91,10 +91,6 @@ async function answered<Needs, S extends ServedSchema>(
     if (!(error instanceof KafkaError)) throw error
     return handler.refuse(request, errorCodes[error.errorName], context)
   }
-}
-
-function defaultsOf(fields: ApiSchema['request']): Record<string, unknown> {
-  return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, field.default]))
 }
 
 /** A frame without its length prefix. */
