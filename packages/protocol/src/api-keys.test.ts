@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { apiKeys, apiNameOf, isFlexible } from './api-keys.ts'
 import { apiSchemas } from './apis/index.ts'
 
-test('every schema’s API key and first flexible version match the API key table', () => {
+test('a schema’s key gives its name, and its versions are flexible from the first flexible one', () => {
   for (const { key, name, flexibleSince } of apiSchemas) {
     expect(apiNameOf(key)).toBe(name)
     const first = Number.isFinite(flexibleSince) ? flexibleSince : 100

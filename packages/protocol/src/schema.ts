@@ -3,7 +3,7 @@
 // one version.
 
 import { zeroUuid } from '@klamm/base'
-import type { ApiName } from './api-keys.ts'
+import { type ApiName, apiKeys } from './api-keys.ts'
 
 /** The element type of an array field, such as `ItemOf<FetchRequest['topics']>`. */
 export type ItemOf<A> = A extends readonly (infer T)[] ? T : never
@@ -180,10 +180,12 @@ export interface ApiSchema<
 export type RequestOf<S extends ApiSchema> = Message<S['request']>
 export type ResponseOf<S extends ApiSchema> = Message<S['response']>
 
+/** The key and the first flexible version come from the table in api-keys.ts. */
 export function apiSchema<Req extends Fields, Res extends Fields, Name extends ApiName>(
-  definition: ApiSchema<Req, Res, Name>,
+  definition: Omit<ApiSchema<Req, Res, Name>, 'key' | 'flexibleSince'>,
 ): ApiSchema<Req, Res, Name> {
-  return definition
+  const { key, flexibleSince } = apiKeys[definition.name]
+  return { key, flexibleSince, ...definition }
 }
 
 /** A message that is not a request or response, and is prefixed with its own version. */

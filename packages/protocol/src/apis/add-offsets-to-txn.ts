@@ -9,10 +9,8 @@ import { apiSchema, int16, int32, int64, string } from '../schema.ts'
  * flexible (KIP-482), v4 may return TRANSACTION_ABORTABLE (KIP-890).
  */
 export const AddOffsetsToTxn = apiSchema({
-  key: 25,
   name: 'AddOffsetsToTxn',
   versions: [0, 4],
-  flexibleSince: 3,
   request: {
     transactionalId: string(),
     producerId: int64(),

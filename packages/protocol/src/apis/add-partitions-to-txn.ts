@@ -17,10 +17,8 @@ const topicResult = {
  * verifyOnly, v5 may return TRANSACTION_ABORTABLE (KIP-890).
  */
 export const AddPartitionsToTxn = apiSchema({
-  key: 24,
   name: 'AddPartitionsToTxn',
   versions: [0, 5],
-  flexibleSince: 3,
   request: {
     transactions: array(
       {

@@ -18,10 +18,8 @@ import {
  * v1 adds ackWhenCommitted (KIP-1186).
  */
 export const AddRaftVoter = apiSchema({
-  key: 80,
   name: 'AddRaftVoter',
   versions: [0, 1],
-  flexibleSince: 0,
   request: {
     clusterId: nullableString(),
     timeoutMs: int32(),

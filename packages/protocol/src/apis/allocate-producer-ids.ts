@@ -4,10 +4,8 @@ import { apiSchema, int16, int32, int64 } from '../schema.ts'
 
 /** A broker asks the controller for a block of producer ids (KIP-730). */
 export const AllocateProducerIds = apiSchema({
-  key: 67,
   name: 'AllocateProducerIds',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     brokerId: int32(),
     /** -1 when unknown. */

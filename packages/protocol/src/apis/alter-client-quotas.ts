@@ -8,10 +8,8 @@ import { apiSchema, array, bool, float64, int16, int32, nullableString, string }
  * v1 is flexible (KIP-482).
  */
 export const AlterClientQuotas = apiSchema({
-  key: 49,
   name: 'AlterClientQuotas',
   versions: [0, 1],
-  flexibleSince: 1,
   request: {
     entries: array({
       entity: array({

@@ -18,10 +18,8 @@ import {
  * v1 throttles after the response is sent (KIP-219), v2 is flexible (KIP-482).
  */
 export const AlterConfigs = apiSchema({
-  key: 33,
   name: 'AlterConfigs',
   versions: [0, 2],
-  flexibleSince: 2,
   request: {
     resources: array({
       resourceType: int8(),

@@ -17,10 +17,8 @@ import {
  * v1 adds allowReplicationFactorChange (KIP-860).
  */
 export const AlterPartitionReassignments = apiSchema({
-  key: 45,
   name: 'AlterPartitionReassignments',
   versions: [0, 1],
-  flexibleSince: 0,
   request: {
     timeoutMs: int32({ default: 60000 }),
     allowReplicationFactorChange: bool({ since: 1, default: true }),

@@ -9,10 +9,8 @@ import { apiSchema, array, int8, int16, int32, int64, type Message, uuid } from 
  * by newIsrWithEpochs, which fences replicas that restarted (KIP-903). v0 and v1 were removed.
  */
 export const AlterPartition = apiSchema({
-  key: 56,
   name: 'AlterPartition',
   versions: [2, 3],
-  flexibleSince: 0,
   request: {
     brokerId: int32(),
     /** -1 when unknown. */

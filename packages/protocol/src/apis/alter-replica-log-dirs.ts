@@ -8,10 +8,8 @@ import { apiSchema, array, int16, int32, string } from '../schema.ts'
  * v2 is flexible (KIP-482).
  */
 export const AlterReplicaLogDirs = apiSchema({
-  key: 34,
   name: 'AlterReplicaLogDirs',
   versions: [1, 2],
-  flexibleSince: 2,
   request: {
     dirs: array({
       path: string(),

@@ -17,10 +17,8 @@ import {
  * the broker never sees a plaintext password.
  */
 export const AlterUserScramCredentials = apiSchema({
-  key: 51,
   name: 'AlterUserScramCredentials',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     deletions: array({
       name: string(),

@@ -24,10 +24,8 @@ import {
  * response with UNSUPPORTED_VERSION and the supported versions (KIP-511).
  */
 export const ApiVersions = apiSchema({
-  key: 18,
   name: 'ApiVersions',
   versions: [0, 5],
-  flexibleSince: 3,
   request: {
     clientSoftwareName: string({ since: 3 }),
     clientSoftwareVersion: string({ since: 3 }),

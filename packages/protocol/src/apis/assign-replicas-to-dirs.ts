@@ -7,10 +7,8 @@ import { apiSchema, array, int16, int32, int64, type Message, uuid } from '../sc
  * directory id `oneUuid` means that the replica's log is lost.
  */
 export const AssignReplicasToDirs = apiSchema({
-  key: 73,
   name: 'AssignReplicasToDirs',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     brokerId: int32(),
     /** -1 when unknown. */

@@ -7,10 +7,8 @@ import { apiSchema, bytes, int16 } from '../schema.ts'
  * broker package's backup messages.
  */
 export const BackupRound = apiSchema({
-  key: 10_011,
   name: 'BackupRound',
   versions: [0, 0],
-  flexibleSince: 0,
   request: { body: bytes() },
   response: { errorCode: int16(), body: bytes() },
 })

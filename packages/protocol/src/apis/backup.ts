@@ -4,10 +4,8 @@ import { apiSchema, bool, int16, int32, int64, type Message, nullableString } fr
 
 /** Reads the state of the cluster's backup, and may first ask for a restore point. */
 export const Backup = apiSchema({
-  key: 10_005,
   name: 'Backup',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     makesPoint: bool(),
     /** How long to wait for the new point, in ms. */

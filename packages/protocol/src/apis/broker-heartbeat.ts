@@ -24,10 +24,8 @@ export const handOverStates = ['none', 'waiting', 'moving', 'done', 'last'] as c
  * v1 adds offlineLogDirs (KIP-858), v2 adds cordonedLogDirs (KIP-1066).
  */
 export const BrokerHeartbeat = apiSchema({
-  key: 63,
   name: 'BrokerHeartbeat',
   versions: [0, 2],
-  flexibleSince: 0,
   request: {
     brokerId: int32(),
     /** -1 when unknown. */

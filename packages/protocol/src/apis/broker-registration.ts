@@ -21,10 +21,8 @@ import {
  * (KIP-966), v4 allows features whose minimum version is 0 (KIP-1022).
  */
 export const BrokerRegistration = apiSchema({
-  key: 62,
   name: 'BrokerRegistration',
   versions: [0, 4],
-  flexibleSince: 0,
   request: {
     brokerId: int32(),
     clusterId: string(),

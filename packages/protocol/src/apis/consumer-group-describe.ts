@@ -29,10 +29,8 @@ const assignment = {
  * v1 adds memberType (KIP-1099).
  */
 export const ConsumerGroupDescribe = apiSchema({
-  key: 69,
   name: 'ConsumerGroupDescribe',
   versions: [0, 1],
-  flexibleSince: 0,
   request: {
     groupIds: array(string()),
     includeAuthorizedOperations: bool(),

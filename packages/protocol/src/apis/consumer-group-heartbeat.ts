@@ -25,10 +25,8 @@ const topicPartitions = {
  * v1 adds subscribedTopicRegex, and the member generates its own id (KIP-1082).
  */
 export const ConsumerGroupHeartbeat = apiSchema({
-  key: 68,
   name: 'ConsumerGroupHeartbeat',
   versions: [0, 1],
-  flexibleSince: 0,
   request: {
     groupId: string(),
     /** In v0 the member id may be empty when joining; the coordinator then generates one. */

@@ -9,10 +9,8 @@ import { apiSchema, array, int8, int16, int32, nullableString, string } from '..
  * type.
  */
 export const CreateAcls = apiSchema({
-  key: 30,
   name: 'CreateAcls',
   versions: [0, 3],
-  flexibleSince: 2,
   request: {
     creations: array({
       resourceType: int8(),

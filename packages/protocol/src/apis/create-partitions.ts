@@ -19,10 +19,8 @@ import {
  * THROTTLING_QUOTA_EXCEEDED (KIP-599).
  */
 export const CreatePartitions = apiSchema({
-  key: 37,
   name: 'CreatePartitions',
   versions: [0, 3],
-  flexibleSince: 2,
   request: {
     topics: array({
       name: string(),

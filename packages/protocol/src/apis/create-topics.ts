@@ -23,10 +23,8 @@ import {
  * (KIP-525), v6 may return THROTTLING_QUOTA_EXCEEDED (KIP-599), v7 adds topicId (KIP-516).
  */
 export const CreateTopics = apiSchema({
-  key: 19,
   name: 'CreateTopics',
   versions: [0, 7],
-  flexibleSince: 5,
   request: {
     topics: array({
       name: string(),

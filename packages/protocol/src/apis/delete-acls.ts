@@ -10,6 +10,7 @@ import {
   nullableString,
   string,
 } from '../schema.ts'
+import { DescribeAcls } from './describe-acls.ts'
 
 /**
  * Deletes the ACLs that match filters (KIP-140). See DescribeAcls for the filter values.
@@ -18,20 +19,10 @@ import {
  * type.
  */
 export const DeleteAcls = apiSchema({
-  key: 31,
   name: 'DeleteAcls',
   versions: [0, 3],
-  flexibleSince: 2,
   request: {
-    filters: array({
-      resourceTypeFilter: int8(),
-      resourceNameFilter: nullableString(),
-      patternTypeFilter: int8({ since: 1, default: 3 }),
-      principalFilter: nullableString(),
-      hostFilter: nullableString(),
-      operation: int8(),
-      permissionType: int8(),
-    }),
+    filters: array(DescribeAcls.request),
   },
   response: {
     /** How long the client is throttled because of a quota violation, in ms. */

@@ -9,10 +9,8 @@ import { apiSchema, array, int16, int32, string } from '../schema.ts'
  * not covered by this schema.
  */
 export const DeleteGroups = apiSchema({
-  key: 42,
   name: 'DeleteGroups',
   versions: [0, 2],
-  flexibleSince: 2,
   request: {
     groupsNames: array(string()),
   },

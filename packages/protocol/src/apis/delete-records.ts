@@ -17,10 +17,8 @@ import {
  * v1 throttles after the response is sent (KIP-219), v2 is flexible (KIP-482).
  */
 export const DeleteRecords = apiSchema({
-  key: 21,
   name: 'DeleteRecords',
   versions: [0, 2],
-  flexibleSince: 2,
   request: {
     topics: array({
       name: string(),

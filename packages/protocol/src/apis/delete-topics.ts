@@ -19,10 +19,8 @@ import {
  * THROTTLING_QUOTA_EXCEEDED (KIP-599), v6 identifies topics by name or id (KIP-516).
  */
 export const DeleteTopics = apiSchema({
-  key: 20,
   name: 'DeleteTopics',
   versions: [0, 6],
-  flexibleSince: 4,
   request: {
     /** Topics by name or id. Replaces topicNames in v6. */
     topics: array(

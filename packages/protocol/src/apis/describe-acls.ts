@@ -18,10 +18,8 @@ import {
  * type.
  */
 export const DescribeAcls = apiSchema({
-  key: 29,
   name: 'DescribeAcls',
   versions: [0, 3],
-  flexibleSince: 2,
   request: {
     /** 1 matches any resource type. */
     resourceTypeFilter: int8(),

@@ -20,10 +20,8 @@ import {
  * v1 is flexible (KIP-482).
  */
 export const DescribeClientQuotas = apiSchema({
-  key: 48,
   name: 'DescribeClientQuotas',
   versions: [0, 1],
-  flexibleSince: 1,
   request: {
     components: array({
       /** `user`, `client-id` or `ip`. */

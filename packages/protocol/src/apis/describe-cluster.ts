@@ -20,10 +20,8 @@ import {
  * v1 adds endpointType (KIP-919), v2 can include fenced brokers (KIP-1073).
  */
 export const DescribeCluster = apiSchema({
-  key: 60,
   name: 'DescribeCluster',
   versions: [0, 2],
-  flexibleSince: 0,
   request: {
     includeClusterAuthorizedOperations: bool(),
     /** 1: describe the brokers; 2: describe the controllers. */

@@ -20,10 +20,8 @@ import {
  * v3 adds configType and documentation (KIP-569), v4 is flexible (KIP-482).
  */
 export const DescribeConfigs = apiSchema({
-  key: 32,
   name: 'DescribeConfigs',
   versions: [0, 4],
-  flexibleSince: 4,
   request: {
     resources: array({
       /** 2: topic; 4: broker; 8: broker logger; 16: client metrics; 32: group. */

@@ -20,10 +20,8 @@ import {
  * GROUP_ID_NOT_FOUND with errorMessage instead of a group in the Dead state (KIP-1043).
  */
 export const DescribeGroups = apiSchema({
-  key: 15,
   name: 'DescribeGroups',
   versions: [0, 6],
-  flexibleSince: 5,
   request: {
     groups: array(string()),
     includeAuthorizedOperations: bool({ since: 3 }),

@@ -21,10 +21,8 @@ import {
  * isCordoned (KIP-1066).
  */
 export const DescribeLogDirs = apiSchema({
-  key: 35,
   name: 'DescribeLogDirs',
   versions: [0, 5],
-  flexibleSince: 2,
   request: {
     /** The topics to describe, or null for all topics. */
     topics: nullableArray({

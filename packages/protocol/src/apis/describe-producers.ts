@@ -14,10 +14,8 @@ import {
 
 /** Describes the active producers of partitions (KIP-664). */
 export const DescribeProducers = apiSchema({
-  key: 61,
   name: 'DescribeProducers',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     topics: array({
       name: string(),

@@ -30,10 +30,8 @@ const replicaState = {
  * error messages and nodes (KIP-853).
  */
 export const DescribeQuorum = apiSchema({
-  key: 55,
   name: 'DescribeQuorum',
   versions: [0, 2],
-  flexibleSince: 0,
   request: {
     topics: array({
       topicName: string(),

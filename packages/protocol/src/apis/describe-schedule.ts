@@ -42,10 +42,8 @@ const position = { dueMs: int64Clamped({ default: -1 }), offset: int64Clamped({ 
  * the entries requires Read permission.
  */
 export const DescribeSchedule = apiSchema({
-  key: 10_000,
   name: 'DescribeSchedule',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     topic: string(),
     /** One of `scheduleLists`. */

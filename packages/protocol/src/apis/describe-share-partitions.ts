@@ -16,10 +16,8 @@ import {
  * Counts the records that a share group has not finished processing. Sent to the partition leader.
  */
 export const DescribeSharePartitions = apiSchema({
-  key: 10_001,
   name: 'DescribeSharePartitions',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     groupId: string(),
     /** At most 1,000 partitions in total. */

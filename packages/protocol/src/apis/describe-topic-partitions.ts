@@ -16,10 +16,8 @@ import {
 
 /** Describes the partitions of topics, with pagination (KIP-966). */
 export const DescribeTopicPartitions = apiSchema({
-  key: 75,
   name: 'DescribeTopicPartitions',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     /** The topics to describe, or an empty list for all topics. */
     topics: array({

@@ -7,10 +7,8 @@ import { apiSchema, array, int16, int32, int64, type Message, string } from '../
  * transaction coordinator.
  */
 export const DescribeTransactions = apiSchema({
-  key: 65,
   name: 'DescribeTransactions',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     transactionalIds: array(string()),
   },

@@ -14,10 +14,8 @@ import {
 
 /** Lists users' SCRAM credentials, with their mechanisms and iterations (KIP-554). */
 export const DescribeUserScramCredentials = apiSchema({
-  key: 50,
   name: 'DescribeUserScramCredentials',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     /** The users to describe, or null for all users. */
     users: nullableArray({

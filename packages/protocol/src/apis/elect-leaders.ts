@@ -18,10 +18,8 @@ import {
  * v1 adds electionType and errorCode (KIP-460), v2 is flexible (KIP-482).
  */
 export const ElectLeaders = apiSchema({
-  key: 43,
   name: 'ElectLeaders',
   versions: [0, 2],
-  flexibleSince: 2,
   request: {
     /** 0: preferred leader election; 1: unclean leader election. */
     electionType: int8({ since: 1 }),

@@ -10,10 +10,8 @@ import { apiSchema, bool, int16, int32, int64, string } from '../schema.ts'
  * it (KIP-890, transaction.version 2).
  */
 export const EndTxn = apiSchema({
-  key: 26,
   name: 'EndTxn',
   versions: [0, 5],
-  flexibleSince: 3,
   request: {
     transactionalId: string(),
     producerId: int64(),

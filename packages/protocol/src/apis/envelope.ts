@@ -4,10 +4,8 @@ import { apiSchema, bytes, int16, nullableBytes } from '../schema.ts'
 
 /** Wraps a client request that a broker forwards to the controller (KIP-590). */
 export const Envelope = apiSchema({
-  key: 58,
   name: 'Envelope',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     /** The header and body of the client's request. */
     requestData: bytes(),

@@ -30,10 +30,8 @@ import {
  * highWatermark (KIP-1166).
  */
 export const Fetch = apiSchema({
-  key: 1,
   name: 'Fetch',
   versions: [4, 18],
-  flexibleSince: 12,
   request: {
     /** The cluster id that the sender expects; null skips the check. */
     clusterId: nullableString({ since: 12, tag: 0 }),

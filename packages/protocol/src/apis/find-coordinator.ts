@@ -19,10 +19,8 @@ import {
  * (KIP-890), v6 finds share coordinators (KIP-932).
  */
 export const FindCoordinator = apiSchema({
-  key: 10,
   name: 'FindCoordinator',
   versions: [0, 6],
-  flexibleSince: 3,
   request: {
     /** Replaced by coordinatorKeys in v4. */
     key: string({ until: 3 }),

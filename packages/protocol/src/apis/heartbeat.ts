@@ -9,10 +9,8 @@ import { apiSchema, int16, int32, type Message, nullableString, string } from '.
  * groupInstanceId (KIP-345), v4 is flexible (KIP-482).
  */
 export const Heartbeat = apiSchema({
-  key: 12,
   name: 'Heartbeat',
   versions: [0, 4],
-  flexibleSince: 4,
   request: {
     groupId: string(),
     /** The group generation known to the member. */

@@ -1,23 +1,12 @@
 // IncrementalAlterConfigs (key 44): requests and responses in every version.
 
-import {
-  apiSchema,
-  array,
-  bool,
-  int8,
-  int16,
-  int32,
-  type Message,
-  nullableString,
-  string,
-} from '../schema.ts'
+import { apiSchema, array, bool, int8, type Message, nullableString, string } from '../schema.ts'
+import { AlterConfigs } from './alter-configs.ts'
 
 /** Changes individual dynamic configs of resources (KIP-339). v1 is flexible (KIP-482). */
 export const IncrementalAlterConfigs = apiSchema({
-  key: 44,
   name: 'IncrementalAlterConfigs',
   versions: [0, 1],
-  flexibleSince: 1,
   request: {
     resources: array({
       resourceType: int8(),
@@ -31,16 +20,7 @@ export const IncrementalAlterConfigs = apiSchema({
     }),
     validateOnly: bool(),
   },
-  response: {
-    /** How long the client is throttled because of a quota violation, in ms. */
-    throttleTimeMs: int32(),
-    responses: array({
-      errorCode: int16(),
-      errorMessage: nullableString(),
-      resourceType: int8(),
-      resourceName: string(),
-    }),
-  },
+  response: AlterConfigs.response,
 })
 
 export interface IncrementalAlterConfigsRequest

@@ -11,10 +11,8 @@ import { apiSchema, int16, int32, int64, type Message, nullableString } from '..
  * not covered by this schema.
  */
 export const InitProducerId = apiSchema({
-  key: 22,
   name: 'InitProducerId',
   versions: [0, 5],
-  flexibleSince: 2,
   request: {
     /** Null for an idempotent producer without transactions. */
     transactionalId: nullableString(),

@@ -17,7 +17,6 @@ import {
 
 const messages = {
   versions: [0, 1],
-  flexibleSince: 0,
   request: {
     topic: string(),
     partitionIndex: int32(),
@@ -49,7 +48,6 @@ export const ClaimJobs = apiSchema({ key: 10_003, name: 'ClaimJobs', ...messages
 
 /** A `JobQuery`, answered with its result in `JobQueries`. */
 export const DescribeJobs = apiSchema({
-  key: 10_004,
   name: 'DescribeJobs',
   ...messages,
   versions: [0, 0],

@@ -21,10 +21,8 @@ import {
  * (KIP-559), v8 adds reason (KIP-800), v9 adds skipAssignment (KIP-814).
  */
 export const JoinGroup = apiSchema({
-  key: 11,
   name: 'JoinGroup',
   versions: [0, 9],
-  flexibleSince: 6,
   request: {
     groupId: string(),
     /** The member is removed after this long without a heartbeat, in ms. */

@@ -9,10 +9,8 @@ import { apiSchema, array, int16, int32, nullableString, string } from '../schem
  * members, including static ones (KIP-345), v4 is flexible (KIP-482), v5 adds reason (KIP-800).
  */
 export const LeaveGroup = apiSchema({
-  key: 13,
   name: 'LeaveGroup',
   versions: [0, 5],
-  flexibleSince: 4,
   request: {
     groupId: string(),
     /** The member that leaves the group. From v3 on, the request uses `members` instead. */

@@ -8,10 +8,8 @@ import { apiSchema, array, int8, int16, int32, string } from '../schema.ts'
  * v0 lists client metrics subscriptions only (KIP-714), v1 lists any resource type (KIP-1142).
  */
 export const ListConfigResources = apiSchema({
-  key: 74,
   name: 'ListConfigResources',
   versions: [0, 1],
-  flexibleSince: 0,
   request: {
     /** The resource types to list, or an empty list for all types. */
     resourceTypes: array(int8(), { since: 1 }),

@@ -9,10 +9,8 @@ import { apiSchema, array, int16, int32, type Message, string } from '../schema.
  * (KIP-482), v4 filters by state (KIP-518), v5 filters by group type (KIP-848).
  */
 export const ListGroups = apiSchema({
-  key: 16,
   name: 'ListGroups',
   versions: [0, 5],
-  flexibleSince: 3,
   request: {
     /** An empty list matches groups in any state. */
     statesFilter: array(string(), { since: 4 }),

@@ -24,10 +24,8 @@ import {
  * KIP-1005), and -6 for the first offset that is not yet in tiered storage (v11, KIP-1023).
  */
 export const ListOffsets = apiSchema({
-  key: 2,
   name: 'ListOffsets',
   versions: [1, 11],
-  flexibleSince: 6,
   request: {
     /** -1 for a consumer. */
     replicaId: int32(),

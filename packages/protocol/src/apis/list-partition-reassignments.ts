@@ -13,10 +13,8 @@ import {
 
 /** Lists the partition reassignments in progress (KIP-455). */
 export const ListPartitionReassignments = apiSchema({
-  key: 46,
   name: 'ListPartitionReassignments',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     timeoutMs: int32({ default: 60000 }),
     /** The topics whose reassignments to list, or null for all topics. */

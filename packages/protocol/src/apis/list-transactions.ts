@@ -18,10 +18,8 @@ import {
  * v1 adds durationFilter (KIP-994), v2 adds transactionalIdPattern (KIP-1152).
  */
 export const ListTransactions = apiSchema({
-  key: 66,
   name: 'ListTransactions',
   versions: [0, 2],
-  flexibleSince: 0,
   request: {
     /** Empty matches every state. */
     stateFilters: array(string()),

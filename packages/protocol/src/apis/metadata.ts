@@ -24,10 +24,8 @@ import {
  * (KIP-700), v12 finds topics by id (KIP-516), v13 adds a top-level error code (KIP-1102).
  */
 export const Metadata = apiSchema({
-  key: 3,
   name: 'Metadata',
   versions: [0, 13],
-  flexibleSince: 9,
   request: {
     /** Null requests all topics. v0 does not allow null, and uses an empty list for all topics. */
     topics: nullableArray(

@@ -23,10 +23,8 @@ import {
  * member epoch instead of a generation (KIP-848), v10 identifies topics by id (KIP-848).
  */
 export const OffsetCommit = apiSchema({
-  key: 8,
   name: 'OffsetCommit',
   versions: [1, 10],
-  flexibleSince: 8,
   request: {
     groupId: string(),
     /** -1 when the group has no members (manual partition assignment). */

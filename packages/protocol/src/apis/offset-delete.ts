@@ -4,10 +4,8 @@ import { apiSchema, array, int16, int32, type Message, string } from '../schema.
 
 /** Deletes a group's committed offsets for topics that no member subscribes to (KIP-496). */
 export const OffsetDelete = apiSchema({
-  key: 47,
   name: 'OffsetDelete',
   versions: [0, 0],
-  flexibleSince: Number.POSITIVE_INFINITY,
   request: {
     groupId: string(),
     topics: array({

@@ -23,10 +23,8 @@ import {
  * (KIP-709), v9 adds memberId and memberEpoch (KIP-848), v10 identifies topics by id (KIP-848).
  */
 export const OffsetFetch = apiSchema({
-  key: 9,
   name: 'OffsetFetch',
   versions: [1, 10],
-  flexibleSince: 6,
   request: {
     /** Replaced by groups in v8. */
     groupId: string({ until: 7 }),

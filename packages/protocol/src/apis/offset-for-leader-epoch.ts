@@ -9,10 +9,8 @@ import { apiSchema, array, int16, int32, int64, type Message, string } from '../
  * (KIP-320), v4 is flexible (KIP-482).
  */
 export const OffsetForLeaderEpoch = apiSchema({
-  key: 23,
   name: 'OffsetForLeaderEpoch',
   versions: [2, 4],
-  flexibleSince: 4,
   request: {
     /** -1 for a consumer, -2 for debugging. */
     replicaId: int32({ since: 3, default: -2 }),

@@ -31,10 +31,8 @@ import {
  * advertises them (KAFKA-18659).
  */
 export const Produce = apiSchema({
-  key: 0,
   name: 'Produce',
   versions: [0, 13],
-  flexibleSince: 9,
   request: {
     /** Null unless the producer is transactional. */
     transactionalId: nullableString({ since: 3 }),

@@ -20,10 +20,8 @@ export const recoverySoftwareName = 'klamm-recovery'
 
 /** Describes a new metadata quorum on the broker that gets the request, and may start it. */
 export const RecoverQuorum = apiSchema({
-  key: 10_006,
   name: 'RecoverQuorum',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     /** The `planId` of an earlier response, to carry that plan out. Null changes nothing. */
     confirmedPlanId: nullableString(),

@@ -4,10 +4,8 @@ import { apiSchema, int16, int32, nullableString, uuid } from '../schema.ts'
 
 /** Removes a voter from the metadata quorum (KIP-853). */
 export const RemoveRaftVoter = apiSchema({
-  key: 81,
   name: 'RemoveRaftVoter',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     clusterId: nullableString(),
     voterId: int32(),

@@ -8,10 +8,8 @@ import { apiSchema, bytes, int16, int64, type Message, nullableString } from '..
  * v1 adds sessionLifetimeMs (KIP-368), v2 is flexible (KIP-482).
  */
 export const SaslAuthenticate = apiSchema({
-  key: 36,
   name: 'SaslAuthenticate',
   versions: [0, 2],
-  flexibleSince: 2,
   request: {
     authBytes: bytes(),
   },

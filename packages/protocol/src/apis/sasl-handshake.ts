@@ -9,10 +9,8 @@ import { apiSchema, array, int16, type Message, string } from '../schema.ts'
  * wraps them in SaslAuthenticate requests (KIP-152). No version is flexible.
  */
 export const SaslHandshake = apiSchema({
-  key: 17,
   name: 'SaslHandshake',
   versions: [0, 1],
-  flexibleSince: Number.POSITIVE_INFINITY,
   request: {
     mechanism: string(),
   },

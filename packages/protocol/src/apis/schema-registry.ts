@@ -4,10 +4,8 @@ import { apiSchema, array, bytes, int16, type Message, nullableString, string } 
 
 /** A broker forwards a request of the schema registry's REST API to the leader of `_schemas`. */
 export const SchemaRegistry = apiSchema({
-  key: 10_013,
   name: 'SchemaRegistry',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     method: string(),
     /** The path with its query. */

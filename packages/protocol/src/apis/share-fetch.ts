@@ -63,6 +63,14 @@ const acknowledgementBatch = {
   klammNeedsDeadLetter: bool({ tag: 10_003 }),
 }
 
+const topics = array({
+  topicId: uuid(),
+  partitions: array({
+    partitionIndex: int32(),
+    acknowledgementBatches: array(acknowledgementBatch),
+  }),
+})
+
 /**
  * The current leader, returned with NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH. Both fields are
  * -1 if the leader is unknown.
@@ -83,10 +91,8 @@ const nodeEndpoints = array({
  * v2 adds shareAcquireMode (KIP-1206) and isRenewAck (KIP-1222).
  */
 export const ShareFetch = apiSchema({
-  key: 78,
   name: 'ShareFetch',
   versions: [1, 2],
-  flexibleSince: 0,
   request: {
     groupId: nullableString(),
     memberId: nullableString(),
@@ -105,13 +111,7 @@ export const ShareFetch = apiSchema({
      */
     isRenewAck: bool({ since: 2 }),
     /** Partitions to add to the session, and partitions with acknowledgements. */
-    topics: array({
-      topicId: uuid(),
-      partitions: array({
-        partitionIndex: int32(),
-        acknowledgementBatches: array(acknowledgementBatch),
-      }),
-    }),
+    topics,
     /** Partitions to remove from the session. */
     forgottenTopicsData: array({ topicId: uuid(), partitions: array(int32()) }),
     /**
@@ -160,10 +160,8 @@ export const ShareFetch = apiSchema({
  * v2 adds isRenewAck and acquisitionLockTimeoutMs (KIP-1222).
  */
 export const ShareAcknowledge = apiSchema({
-  key: 79,
   name: 'ShareAcknowledge',
   versions: [1, 2],
-  flexibleSince: 0,
   request: {
     groupId: nullableString(),
     memberId: nullableString(),
@@ -171,13 +169,7 @@ export const ShareAcknowledge = apiSchema({
     shareSessionEpoch: int32(),
     /** Set if any acknowledgement is a renewal. */
     isRenewAck: bool({ since: 2 }),
-    topics: array({
-      topicId: uuid(),
-      partitions: array({
-        partitionIndex: int32(),
-        acknowledgementBatches: array(acknowledgementBatch),
-      }),
-    }),
+    topics,
   },
   response: {
     /** How long the client is throttled because of a quota violation, in ms. */

@@ -15,10 +15,8 @@ import {
 
 /** Describes the state and members of share groups (KIP-932). */
 export const ShareGroupDescribe = apiSchema({
-  key: 77,
   name: 'ShareGroupDescribe',
   versions: [1, 1],
-  flexibleSince: 0,
   request: {
     groupIds: array(string()),
     includeAuthorizedOperations: bool(),

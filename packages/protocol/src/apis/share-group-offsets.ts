@@ -20,10 +20,8 @@ import {
  * v1 adds lag (KIP-1226).
  */
 export const DescribeShareGroupOffsets = apiSchema({
-  key: 90,
   name: 'DescribeShareGroupOffsets',
   versions: [0, 1],
-  flexibleSince: 0,
   request: {
     groups: array({
       groupId: string(),
@@ -61,10 +59,8 @@ export const DescribeShareGroupOffsets = apiSchema({
 
 /** Sets the start offset of share partitions. The group must be empty. */
 export const AlterShareGroupOffsets = apiSchema({
-  key: 91,
   name: 'AlterShareGroupOffsets',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     groupId: string(),
     topics: array({
@@ -93,10 +89,8 @@ export const AlterShareGroupOffsets = apiSchema({
  * Deletes a share group's state for all partitions of the given topics. The group must be empty.
  */
 export const DeleteShareGroupOffsets = apiSchema({
-  key: 92,
   name: 'DeleteShareGroupOffsets',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     groupId: string(),
     topics: array({ topicName: string() }),

@@ -11,10 +11,8 @@ const partition = { topicId: uuid(), partition: int32(), ...sharePartitionFields
  * docs/internals/design/share-groups.md#stored-state.
  */
 export const ShareState = apiSchema({
-  key: 10_010,
   name: 'ShareState',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     groupId: string(),
     /** 0: describe; 1: initialize; 2: load; 3: write; 4: reset; 5: delete. */

@@ -19,10 +19,8 @@ import {
  * (KIP-559).
  */
 export const SyncGroup = apiSchema({
-  key: 14,
   name: 'SyncGroup',
   versions: [0, 5],
-  flexibleSince: 4,
   request: {
     groupId: string(),
     generationId: int32(),

@@ -7,10 +7,8 @@ import { apiSchema, bytes, int16 } from '../schema.ts'
  * partition's tier or to learn where its records are. The bodies are the broker package's messages.
  */
 export const Tiers = apiSchema({
-  key: 10_012,
   name: 'Tiers',
   versions: [0, 0],
-  flexibleSince: 0,
   request: { body: bytes() },
   response: { errorCode: int16(), body: bytes() },
 })

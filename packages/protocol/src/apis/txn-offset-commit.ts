@@ -22,10 +22,8 @@ import {
  * STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND.
  */
 export const TxnOffsetCommit = apiSchema({
-  key: 28,
   name: 'TxnOffsetCommit',
   versions: [0, 6],
-  flexibleSince: 3,
   request: {
     transactionalId: string(),
     groupId: string(),

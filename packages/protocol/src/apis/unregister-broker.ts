@@ -4,10 +4,8 @@ import { apiSchema, int16, int32, nullableString } from '../schema.ts'
 
 /** Removes a decommissioned broker from the cluster metadata (KIP-631). */
 export const UnregisterBroker = apiSchema({
-  key: 64,
   name: 'UnregisterBroker',
   versions: [0, 0],
-  flexibleSince: 0,
   request: {
     brokerId: int32(),
   },

@@ -19,10 +19,8 @@ import {
  * error for all features (KIP-1022).
  */
 export const UpdateFeatures = apiSchema({
-  key: 57,
   name: 'UpdateFeatures',
   versions: [0, 2],
-  flexibleSince: 0,
   request: {
     timeoutMs: int32({ default: 60000 }),
     featureUpdates: array({

@@ -19,10 +19,8 @@ import {
  * v1 is flexible (KIP-482), v2 adds transactionVersion (KIP-1228). Kafka 4.0 removed v0.
  */
 export const WriteTxnMarkers = apiSchema({
-  key: 27,
   name: 'WriteTxnMarkers',
   versions: [1, 2],
-  flexibleSince: 1,
   request: {
     markers: array({
       producerId: int64(),
