@@ -1,9 +1,9 @@
-// Converts the fields of messages and stored values to and from plain MessagePack values.
+// Converts the fields of messages to and from plain MessagePack values.
 
 import { uuidFromBytes, uuidToBytes } from '@klamm/base'
-import type { Configuration, Entry, HardState, LogPosition, VoterId } from './types.ts'
+import type { Configuration, Entry, VoterId } from './types.ts'
 
-/** Malformed bytes from a peer or from disk. */
+/** Malformed bytes from a peer. */
 export class RaftDecodeError extends Error {
   override readonly name = 'RaftDecodeError'
 }
@@ -75,28 +75,12 @@ export const configuration: Field<Configuration> = {
   unpack: wire => ({ voters: items(wire).map(id => voter.unpack(id)) }),
 }
 
-export const position: Field<LogPosition> = {
-  pack: value => [value.term, value.index],
-  unpack: wire => {
-    const [term, index] = items(wire, 2)
-    return { term: count.unpack(term), index: count.unpack(index) }
-  },
-}
-
-export const hardState: Field<HardState> = {
-  pack: value => [value.term, optionalVoter.pack(value.votedFor)],
-  unpack: wire => {
-    const [term, votedFor] = items(wire, 2)
-    return { term: count.unpack(term), votedFor: optionalVoter.unpack(votedFor) }
-  },
-}
-
 const entryKinds = { normal: 0, config: 1, noop: 2 } as const satisfies Record<
   Entry['kind'],
   number
 >
 
-export const entry: Field<Entry> = {
+const entry: Field<Entry> = {
   pack: value => [entryKinds[value.kind], value.term, value.index, entryPayload(value)],
   unpack: wire => {
     const [kind, wireTerm, wireIndex, payload] = items(wire, 4)

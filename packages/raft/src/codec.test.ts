@@ -1,18 +1,6 @@
 import { fromHex, seededRandom, toHex } from '@klamm/base'
 import { describe, expect, test } from 'vitest'
-import {
-  decodeEntry,
-  decodeHardState,
-  decodePacket,
-  decodePosition,
-  decodeSnapshot,
-  encodeEntry,
-  encodeHardState,
-  encodePacket,
-  encodePosition,
-  encodeSnapshot,
-  RaftDecodeError,
-} from './codec.ts'
+import { decodePacket, encodePacket, RaftDecodeError } from './codec.ts'
 import type { Packet } from './message.ts'
 import { testVoter } from './testing/ids.ts'
 import { randomPacket } from './testing/random-packet.ts'
@@ -82,27 +70,18 @@ test('large numbers round-trip', () => {
   expect(decodePacket(encodePacket(packet))).toEqual(packet)
 })
 
-test('stored values round-trip', () => {
-  const position = { term: 3, index: 12 }
-  const entry: Entry = { ...position, kind: 'normal', data: new Uint8Array([1, 2, 3]) }
-  const configuration = { voters: [testVoter(1), testVoter(2, 1)] }
-  const snapshot = { ...position, configuration, data: new Uint8Array(300) }
-  const hardState = { term: 5, votedFor: testVoter(2) }
-  expect(decodePosition(encodePosition(position))).toEqual(position)
-  expect(decodeEntry(encodeEntry(entry))).toEqual(entry)
-  expect(decodeSnapshot(encodeSnapshot(snapshot))).toEqual(snapshot)
-  expect(decodeHardState(encodeHardState(hardState))).toEqual(hardState)
-  const unvoted = { term: 5, votedFor: undefined }
-  expect(decodeHardState(encodeHardState(unvoted))).toEqual(unvoted)
-})
-
 test('decoded bytes are copied into a plain Uint8Array, not views of the packet', () => {
   const entry: Entry = { kind: 'normal', term: 1, index: 1, data: new Uint8Array([7]) }
-  const encoded = encodeEntry(entry)
-  const decoded = decodeEntry(encoded)
+  const encoded = encodePacket({
+    from: testVoter(1),
+    to: testVoter(2),
+    message: { kind: 'append', term: 1, prevIndex: 0, prevTerm: 0, commit: 0, entries: [entry] },
+  })
+  const { message } = decodePacket(encoded)
+  const decoded = message.kind === 'append' ? message.entries[0] : undefined
   encoded.fill(0)
   expect(decoded).toEqual(entry)
-  expect(decoded.kind === 'normal' && decoded.data.constructor).toBe(Uint8Array)
+  expect(decoded?.kind === 'normal' && decoded.data.constructor).toBe(Uint8Array)
 })
 
 describe('invalid packets are rejected with a RaftDecodeError:', () => {
@@ -175,7 +154,6 @@ describe('invalid packets are rejected with a RaftDecodeError:', () => {
     for (let i = 0; i < 5000; i++) {
       const bytes = random.bytes(random.below(40))
       expect(() => decodePacket(bytes)).toThrow(RaftDecodeError)
-      expect(() => decodeSnapshot(bytes)).toThrow(RaftDecodeError)
     }
   })
 })

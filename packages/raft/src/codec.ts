@@ -1,5 +1,5 @@
-// Encodes packets, entries, hard states and snapshots as MessagePack arrays, for the network and
-// for disk. Decoding arbitrary bytes either returns a value or throws `RaftDecodeError`.
+// Encodes packets as MessagePack arrays. Decoding arbitrary bytes either returns a packet or throws
+// `RaftDecodeError`.
 
 import { Packr } from 'msgpackr'
 import {
@@ -7,19 +7,15 @@ import {
   configuration,
   count,
   entries,
-  entry,
   type Field,
   flag,
-  hardState,
   items,
   optionalVoter,
-  position,
   RaftDecodeError,
   voter,
 } from './codec-fields.ts'
 import type { Message, Packet } from './message.ts'
 import { messagePackProblem } from './msgpack-guard.ts'
-import type { Entry, HardState, LogPosition, Snapshot } from './types.ts'
 
 export { RaftDecodeError } from './codec-fields.ts'
 
@@ -126,49 +122,6 @@ export function decodePacket(encoded: Uint8Array, bytesMax = packetBytesMax): Pa
   // The cast is safe: every field was checked against the layout of this message kind.
   const decoded: object = message
   return { from: voter.unpack(from), to: voter.unpack(to), message: decoded as Message }
-}
-
-export function encodeEntry(value: Entry): Uint8Array {
-  return pack(entry.pack(value))
-}
-
-export function decodeEntry(encoded: Uint8Array): Entry {
-  return entry.unpack(unpack(encoded))
-}
-
-export function encodeHardState(value: HardState): Uint8Array {
-  return pack(hardState.pack(value))
-}
-
-export function decodeHardState(encoded: Uint8Array): HardState {
-  return hardState.unpack(unpack(encoded))
-}
-
-export function encodePosition(value: LogPosition): Uint8Array {
-  return pack(position.pack(value))
-}
-
-export function decodePosition(encoded: Uint8Array): LogPosition {
-  return position.unpack(unpack(encoded))
-}
-
-export function encodeSnapshot(value: Snapshot): Uint8Array {
-  return pack([
-    value.term,
-    value.index,
-    configuration.pack(value.configuration),
-    bytes.pack(value.data),
-  ])
-}
-
-export function decodeSnapshot(encoded: Uint8Array): Snapshot {
-  const [term, index, voters, data] = items(unpack(encoded), 4)
-  return {
-    term: count.unpack(term),
-    index: count.unpack(index),
-    configuration: configuration.unpack(voters),
-    data: bytes.unpack(data),
-  }
 }
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: false })

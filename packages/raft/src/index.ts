@@ -1,19 +1,6 @@
 // @klamm/raft: Raft consensus for the metadata quorum. Synchronous, and performs no I/O.
 
-export {
-  decodeEntry,
-  decodeHardState,
-  decodePacket,
-  decodePosition,
-  decodeSnapshot,
-  encodeEntry,
-  encodeHardState,
-  encodePacket,
-  encodePosition,
-  encodeSnapshot,
-  packetBytesMax,
-  RaftDecodeError,
-} from './codec.ts'
+export { decodePacket, encodePacket, packetBytesMax, RaftDecodeError } from './codec.ts'
 export { defaultRaftConfig, type RaftConfig, raftConfig } from './config.ts'
 export {
   describeConfiguration,

@@ -43,19 +43,3 @@ export function checkLogOffsets(offsets: LogOffsets): void {
     detail,
   )
 }
-
-export function checkWatermarks(watermarks: Watermarks): void {
-  checkLogOffsets(watermarks)
-  const { logStartOffset, lastStableOffset, highWatermark } = watermarks
-  const detail = () => `${logStartOffset} ${lastStableOffset} ${highWatermark}`
-  assert(
-    logStartOffset <= lastStableOffset,
-    'the last stable offset must not be below the log start offset',
-    detail,
-  )
-  assert(
-    lastStableOffset <= highWatermark,
-    'the last stable offset must not exceed the high watermark',
-    detail,
-  )
-}
