@@ -2,7 +2,7 @@
 // A request travels, takes effect, and its response travels back, so it also takes effect if its
 // process crashes or gives up meanwhile.
 
-import type { Random } from '@klamm/base'
+import { compareBytes, type Random } from '@klamm/base'
 import { type Clock, type ObjectRange, type ObjectStore, ObjectStoreError } from '@klamm/base/env'
 import type { Scheduler } from './scheduler.ts'
 
@@ -109,7 +109,7 @@ export class SimObjectStore {
   #change(key: string, bytes: Uint8Array | undefined, by: string): void {
     const previous = this.objects.get(key)
     if (bytes !== undefined) {
-      if (previous !== undefined && !isSame(previous, bytes)) this.overwritten.add(key)
+      if (previous !== undefined && compareBytes(previous, bytes) !== 0) this.overwritten.add(key)
       this.objects.set(key, bytes)
     } else if (!this.objects.delete(key)) return
     this.onChange?.({ key, bytes, previous, by })
@@ -203,8 +203,4 @@ function rankOf(name: string, salt: number): string {
   let hash = salt
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x9e3779b1)
   return (hash >>> 0).toString(16).padStart(rankLength, '0')
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, index) => byte === b[index])
 }

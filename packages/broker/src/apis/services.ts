@@ -9,12 +9,12 @@ import type { HealthNotice } from '@klamm/protocol/cluster-health'
 import type { ConfigChange, Status } from '@klamm/raft'
 import type { Pacer } from '../background/pacer.ts'
 import type { Backups } from '../backup/backups.ts'
-import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
+import type { GroupService } from '../coordinator/group/group-service.ts'
 import type { ProducerIdSource } from '../coordinator/producer-ids.ts'
 import type { LogOffsets } from '../coordinator/share/log-offsets.ts'
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
 import type { ShareGroups } from '../coordinator/share/share-groups.ts'
-import type { TransactionCoordinator } from '../coordinator/transaction/transaction-service.ts'
+import type { TransactionService } from '../coordinator/transaction/transaction-service.ts'
 import type { LiveRecovery } from '../disaster/live-recovery.ts'
 import type { FetchSessionCache } from '../fetch/core/fetch-session-cache.ts'
 import type { ReplicationThrottle } from '../fetch/fetch-types.ts'
@@ -62,11 +62,11 @@ export interface BrokerServices {
   readonly tiers: Pick<Tiers, 'answer' | 'deleteBefore'>
   /** Undefined without a schema registry. */
   readonly schemaRegistry: Pick<RegistryService, 'answer' | 'checkIds'> | undefined
-  readonly groups: GroupCoordinator
+  readonly groups: GroupService
   readonly shareGroups: ShareGroups
   readonly shareCoordinator: ShareCoordinator
   readonly logOffsets: LogOffsets
-  readonly transactions: TransactionCoordinator
+  readonly transactions: TransactionService
   readonly partitions: PartitionLookup
   readonly schedules: Pick<Schedules, 'replicaOf'>
   readonly jobStores: Pick<JobStores, 'forwarders' | 'replicaOf' | 'trimCache'>

@@ -21,7 +21,7 @@ import { encodeRecords } from './metadata-codec.ts'
 import type { ControllerService, DecisionContext } from './quorum-services.ts'
 import type { RaftDriver } from './raft-driver.ts'
 
-export interface ControllerDriverOptions {
+export interface ControllerSettings {
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
@@ -33,6 +33,9 @@ export interface ControllerDriverOptions {
   readonly balanceIntervalMs: number
   /** Kafka's auto.leader.rebalance.enable. */
   readonly isLeaderRebalanceEnabled: boolean
+}
+
+export interface ControllerDriverOptions extends ControllerSettings {
   /** Returns the metadata image built from the committed records. */
   readonly image: () => MetadataImage
   readonly raft: () => RaftDriver

@@ -1,8 +1,7 @@
 // One broker's part in the metadata quorum: the Raft node, its store, the metadata loader, and the
 // controller while this broker is the leader.
 
-import type { Random } from '@klamm/base'
-import { type Clock, type Logger, NetworkError } from '@klamm/base/env'
+import { NetworkError } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import {
   type ConfigChange,
@@ -19,18 +18,15 @@ import {
 import { peerListener } from '../config/listeners.ts'
 import {
   assignBrokerId,
-  type ControllerOptions,
   demotedBrokers,
   type MetadataImage,
-  type MetadataRecord,
   storedAutopilot,
 } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
-import type { BrokerMemory } from '../metrics/memory-refusals.ts'
 import type { RaftRates } from '../metrics/raft-meter.ts'
 import type { PeerChannels } from '../network/peer-channels.ts'
 import { Campaigns } from './campaigns.ts'
-import { ControllerDriver } from './controller-driver.ts'
+import { ControllerDriver, type ControllerSettings } from './controller-driver.ts'
 import { ControllerWatch } from './controller-watch.ts'
 import type { LastContact } from './last-contact.ts'
 import { MetadataLoader } from './metadata-loader.ts'
@@ -49,7 +45,7 @@ import { packetOf, sendPacket } from './raft-transport.ts'
 import { voterError } from './voter-errors.ts'
 import { VoterManager } from './voter-manager.ts'
 
-export interface QuorumOptions {
+export interface QuorumOptions extends ControllerSettings {
   /** Undefined for the brokers of one host, which are not cut off from each other. */
   readonly lastContact?: LastContact | undefined
   readonly id: VoterId
@@ -57,18 +53,10 @@ export interface QuorumOptions {
   readonly contacts: readonly number[]
   readonly state: PersistedState | Unreadable
   readonly store: RaftWriter
-  readonly clock: Clock
-  readonly random: Random
-  readonly log: Logger
   readonly peers: PeerChannels
   /** Both are undefined for the brokers of one host. */
   readonly address?: PeerAddress | undefined
   readonly probePeers?: ProbePeers | undefined
-  readonly controller: ControllerOptions
-  readonly memory: Pick<BrokerMemory, 'refused'>
-  readonly firstRecords: readonly MetadataRecord[]
-  readonly balanceIntervalMs: number
-  readonly isLeaderRebalanceEnabled: boolean
   /** A snapshot is taken after this many bytes of entries since the last one. */
   readonly snapshotAfterBytes: number
   readonly publishers: readonly MetadataPublisher[]
@@ -142,14 +130,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
     const { id, state, store, clock, random, log, onFailure, snapshotAfterBytes } = options
     const usualEntries = Math.floor(snapshotAfterBytes / typicalEntryBytes)
     this.controller = new ControllerDriver({
-      clock,
+      ...options,
       random: random.fork('controller'),
-      log,
-      controller: options.controller,
-      memory: options.memory,
-      firstRecords: options.firstRecords,
-      balanceIntervalMs: options.balanceIntervalMs,
-      isLeaderRebalanceEnabled: options.isLeaderRebalanceEnabled,
       image: () => this.#loader.image,
       raft: () => this.#raft,
       isSilent: brokerId => this.#contacts.isLeftOpen(brokerId),

@@ -15,6 +15,7 @@ import type { Partition } from '../partition/partition.ts'
 
 export interface IsrProposalsOptions {
   readonly brokerId: number
+  /** Returns this broker's epoch, or -1 if the broker is not registered yet. */
   readonly brokerEpoch: () => number
   readonly clock: Clock
   readonly log: Logger

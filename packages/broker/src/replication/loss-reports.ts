@@ -3,24 +3,17 @@
 // those replicas as in sync.
 
 import { oneUuid } from '@klamm/base'
-import { type Clock, type Logger, TaskScope, TimeoutError } from '@klamm/base/env'
+import { TaskScope, TimeoutError } from '@klamm/base/env'
 import { AssignReplicasToDirs, errorCodes, errorNameOf } from '@klamm/protocol'
-import type { ControllerChannel } from '../network/controller-channel.ts'
 import type { ReplicaId } from '../partition/replica-id.ts'
+import type { IsrProposalsOptions } from './isr-proposals.ts'
 
-export interface LossReportsOptions {
-  readonly brokerId: number
-  /** Returns this broker's epoch, or -1 if the broker is not registered yet. */
-  readonly brokerEpoch: () => number
-  readonly clock: Clock
-  readonly log: Logger
-  readonly controller: ControllerChannel
+export interface LossReportsOptions extends IsrProposalsOptions {
   /**
    * Checks that this broker's metadata is up to date. A result of true means that the broker knows
    * of every partition leadership that it lost before this call.
    */
   readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
-  readonly onFailure: (error: unknown) => void
 }
 
 /** The timeout of one attempt, in ms. */

@@ -1,44 +1,25 @@
 // The broker's replication component: replica fetchers, pushes to followers, ISR proposals, reports
 // of lost replicas, and replication throttles.
 
-import type { Clock, Logger } from '@klamm/base/env'
-import type { Pacer } from '../background/pacer.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
-import type { ControllerChannel } from '../network/controller-channel.ts'
 import type { PeerChannels } from '../network/peer-channels.ts'
 import type { PartitionManagerOptions } from '../partition/partition-manager.ts'
-import type { SizeLimits } from '../size-limits.ts'
-import { CopyThrottle } from './copy-throttle.ts'
+import { CopyThrottle, type CopyThrottleOptions } from './copy-throttle.ts'
+import type { FetcherOptions } from './fetcher.ts'
 import { FetcherManager } from './fetcher-manager.ts'
 import { IsrProposals } from './isr-proposals.ts'
-import { LossReports } from './loss-reports.ts'
+import { LossReports, type LossReportsOptions } from './loss-reports.ts'
 import { type PusherOptions, Pushers } from './pushers.ts'
 import { ReplicaThrottle } from './replica-throttle.ts'
 
-export interface ReplicationOptions {
-  readonly brokerId: number
-  readonly brokerEpoch: () => number
-  readonly clock: Clock
-  readonly pacer: Pacer
-  readonly log: Logger
-  readonly controller: ControllerChannel
-  /**
-   * Checks that this broker's metadata is up to date. A result of true means that the broker knows
-   * of every partition leadership that it lost before this call.
-   */
-  readonly isUpToDate: (signal: AbortSignal) => Promise<boolean>
+export interface ReplicationOptions
+  extends LossReportsOptions,
+    CopyThrottleOptions,
+    Omit<FetcherOptions, 'channel' | 'throttle' | 'copyThrottle' | 'onAwaited'> {
   readonly peers: PeerChannels
-  /** Whether the disk has space for replicated records. */
-  readonly hasDiskSpace: () => boolean
-  /** Whether so many writes are pending that fetching should pause. */
-  readonly isBehind: () => boolean
-  readonly replicaLagTimeMaxMs: () => number
   readonly partition: PusherOptions['partition']
-  readonly staticConfigs: ReadonlyMap<string, string>
-  readonly fetchLimits: SizeLimits['replicaFetch']
   /** The window over which the rates of throttled replicas are measured. */
   readonly throttleWindowSeconds: number
-  readonly onFailure: (error: unknown) => void
 }
 
 /** The callbacks that partitions use when their role or replica state changes. */

@@ -61,6 +61,7 @@ export interface DueJobsOptions extends MoveServices {
   readonly isInbox: () => boolean
   /** Schedules a call of `DueJobs.step`, which moves the next due jobs to their target topic. */
   readonly wake: () => void
+  /** Reports an error. The callback may close the replica. */
   readonly onError: (error: unknown) => void
 }
 

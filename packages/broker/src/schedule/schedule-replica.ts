@@ -9,7 +9,7 @@ import type { ScheduleReport } from '../metrics/report.ts'
 import type { BatchRejection, ScheduleHooks } from '../partition/hooks.ts'
 import type { Partition } from '../partition/partition.ts'
 import { ClockRepair } from './clock-repair.ts'
-import { appendOwnRecords, DueJobs, type MoveServices, type Step } from './due-jobs.ts'
+import { appendOwnRecords, DueJobs, type DueJobsOptions, type Step } from './due-jobs.ts'
 import { DuplicateCheck } from './duplicate-check.ts'
 import { Inbox, type InboxServices } from './inbox.ts'
 import { cancellation, keepingEarlier } from './inbox-records.ts'
@@ -17,17 +17,8 @@ import type { LogIndexer } from './log-indexer.ts'
 import { visitRecords } from './log-reads.ts'
 import { checkProducedBatch, type ProduceContext } from './produced-batch.ts'
 import { tombstone } from './schedule-records.ts'
-import type { Targets } from './targets.ts'
 
-export interface ScheduleReplicaOptions extends MoveServices, InboxServices {
-  readonly partition: Partition
-  readonly indexer: LogIndexer
-  readonly targets: () => Targets
-  readonly isInbox: () => boolean
-  /** Requests another call of `ScheduleReplica.step`, because there is more work to do. */
-  readonly wake: () => void
-  /** Reports an error. The callback may close this replica. */
-  readonly onError: (error: unknown) => void
+export interface ScheduleReplicaOptions extends DueJobsOptions, InboxServices {
   /** Disposes of `owned` in the background. */
   readonly release: (owned: AsyncDisposable) => void
 }

@@ -7,6 +7,7 @@ import { type CoordinatorContext, CoordinatorRuntime } from '../runtime/coordina
 import type { Marker, ReplyTo } from '../runtime/core/outcome.ts'
 import type {
   ConsumerHeartbeatReply,
+  ConsumerHeartbeatRequest,
   DescribedConsumerGroup,
   PatternRequest,
 } from './core/consumer/types.ts'
@@ -27,6 +28,7 @@ import type {
   GroupConfig,
   HeartbeatRequest,
   JoinReply,
+  JoinRequest,
   LeaveReply,
   LeaveRequest,
   ListedGroup,
@@ -43,7 +45,6 @@ import type {
 import { groupCodec } from './group-codec.ts'
 import { offsetsTopic } from './group-config.ts'
 import { ImageContext } from './group-context.ts'
-import type { ConsumerHeartbeatCall, GroupCoordinator, JoinGroupCall } from './group-coordinator.ts'
 import { groupReports } from './group-reports.ts'
 import { PatternResolver } from './pattern-resolver.ts'
 
@@ -68,7 +69,29 @@ const fullFraction = 0.9
 
 const warningPauseMs = 86_400_000
 
-export class GroupService implements GroupCoordinator, AsyncDisposable {
+export interface JoinGroupCall extends Omit<JoinRequest, 'runId'> {
+  /**
+   * Whether the client runs in the same process as an embedded cluster, and therefore exits when
+   * the cluster does.
+   */
+  readonly isInProcess?: boolean
+}
+
+export interface ConsumerHeartbeatCall extends Omit<ConsumerHeartbeatRequest, 'runId'> {
+  /** Whether the client runs in the same process as an embedded cluster; see `JoinGroupCall`. */
+  readonly isInProcess: boolean
+}
+
+/**
+ * Every request runs its operation synchronously, so requests are processed in order. The returned
+ * promise resolves when the response may be sent: after any appended records are committed.
+ *
+ * Requests reject with KafkaError if the whole request fails: NOT_COORDINATOR (another broker
+ * coordinates the group), COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE,
+ * INVALID_GROUP_ID. They reject with `signal.reason` if the signal aborts first, which does not
+ * undo the operation.
+ */
+export class GroupService implements AsyncDisposable {
   readonly runtime: CoordinatorRuntime<
     Groups,
     GroupOperation,
@@ -138,14 +161,17 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     return [...this.runtime.machines()].flatMap(groupReports)
   }
 
+  /** The partition of `__consumer_offsets` that owns a group. */
   partitionFor(groupId: string): number {
     return this.runtime.partitionFor(groupId)
   }
 
+  /** Writes a transaction marker to `__consumer_offsets`; see `CoordinatorRuntime.appendMarker`. */
   appendMarker(partition: number, marker: Marker, signal: AbortSignal): Promise<void> {
     return this.runtime.appendMarker(partition, marker, signal)
   }
 
+  /** Resolves when the join phase of the member's rebalance is complete. */
   joinGroup({ isInProcess, ...joining }: JoinGroupCall, signal: AbortSignal): Promise<JoinReply> {
     const request = { ...joining, runId: isInProcess === true ? this.#options.runId : undefined }
     const { groupId, groupInstanceId, clientId } = request
@@ -164,6 +190,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     )
   }
 
+  /** Resolves once the group leader has sent the assignment and that assignment is replicated. */
   syncGroup(request: SyncRequest, signal: AbortSignal): Promise<SyncReply> {
     return this.#runWithNonEmptyId(
       request.groupId,
@@ -226,6 +253,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     )
   }
 
+  /** One result per group, in order; NOT_COORDINATOR for groups coordinated by another broker. */
   describeGroups(
     groupIds: readonly string[],
     signal: AbortSignal,
@@ -243,6 +271,7 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     )
   }
 
+  /** Describes groups that use the consumer protocol (KIP-848). One result per group, in order. */
   describeConsumerGroups(
     groupIds: readonly string[],
     signal: AbortSignal,
@@ -261,10 +290,15 @@ export class GroupService implements GroupCoordinator, AsyncDisposable {
     )
   }
 
+  /**
+   * The groups that this broker coordinates. Rejects while the broker is still loading any
+   * partition of `__consumer_offsets`.
+   */
   listGroups(request: ListGroupsRequest, signal: AbortSignal): Promise<readonly ListedGroup[]> {
     return this.runtime.runOnAll(replyTo => ({ kind: 'listGroups', request, replyTo }), signal)
   }
 
+  /** One result per requested group, in request order. */
   deleteGroups(groupIds: readonly string[], signal: AbortSignal): Promise<readonly DeletedGroup[]> {
     const deleteOne = (request: string): Promise<DeletedGroup> => {
       return this.#run(request, replyTo => ({ kind: 'deleteGroup', request, replyTo }), signal)

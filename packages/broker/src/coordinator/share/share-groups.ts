@@ -62,8 +62,8 @@ type NewTopic = Pick<SubscribedTopic, 'topicId' | 'partitionCount' | 'isCreatedL
 const maxChangeAttempts = 3
 
 /**
- * Like the methods of `GroupCoordinator`, all methods of this class report a failure by rejecting
- * with a KafkaError or with `signal.reason`.
+ * Like the methods of `GroupService`, all methods of this class report a failure by rejecting with
+ * a KafkaError or with `signal.reason`.
  */
 export class ShareGroups {
   readonly #options: ShareGroupsOptions

@@ -25,35 +25,6 @@ import type {
 import { MarkerSender, type MarkerSenderOptions } from './marker-sender.ts'
 import { transactionCodec } from './transaction-codec.ts'
 
-/**
- * The transaction coordinator, as seen by the API handlers. Every method runs its operation
- * synchronously, and resolves when the response may be sent. If this broker cannot process the
- * request, the method rejects with one of these KafkaErrors:
- * - NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS
- * - COORDINATOR_NOT_AVAILABLE. The operation may still take effect.
- * - INVALID_REQUEST if the transactional id is empty
- * - UNSUPPORTED_VERSION if transactions are not enabled
- */
-export interface TransactionCoordinator {
-  initProducerId(request: InitRequest, signal: AbortSignal): Promise<ProducerReply>
-  addPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<ProducerReply>
-  verifyPartitions(request: PartitionsRequest, signal: AbortSignal): Promise<VerifyReply>
-  /**
-   * Commits or aborts a transaction. Resolves once the decision is replicated in the coordinator's
-   * log. The markers are written afterwards.
-   *
-   * The error NETWORK_EXCEPTION means that the request arrived on a connection that the producer
-   * has since replaced, so it may be a delayed duplicate. The caller must then close that
-   * connection instead of responding.
-   */
-  endTransaction(request: EndRequest, signal: AbortSignal): Promise<ProducerReply>
-  describe(transactionalId: string, signal: AbortSignal): Promise<Transaction | undefined>
-  /** Lists the transactional ids that this broker coordinates. */
-  list(request: ListRequest, signal: AbortSignal): Promise<readonly ListedTransaction[]>
-  /** The state machine of each shard that this broker coordinates, by partition. */
-  shards(): ReadonlyMap<number, { readonly coordinatorEpoch: number }>
-}
-
 export interface TransactionServiceOptions extends CoordinatorContext {
   readonly config: TransactionConfig
   readonly producerIds: ProducerIdSource
@@ -62,7 +33,15 @@ export interface TransactionServiceOptions extends CoordinatorContext {
 
 const commitTimeoutMs = 5_000
 
-export class TransactionService implements TransactionCoordinator, AsyncDisposable {
+/**
+ * Every request runs its operation synchronously, and resolves when the response may be sent. If
+ * this broker cannot process the request, the method rejects with one of these KafkaErrors:
+ * - NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS
+ * - COORDINATOR_NOT_AVAILABLE. The operation may still take effect.
+ * - INVALID_REQUEST if the transactional id is empty
+ * - UNSUPPORTED_VERSION if transactions are not enabled
+ */
+export class TransactionService implements AsyncDisposable {
   readonly runtime: CoordinatorRuntime<
     Transactions,
     TransactionOperation,
@@ -106,6 +85,14 @@ export class TransactionService implements TransactionCoordinator, AsyncDisposab
     )
   }
 
+  /**
+   * Commits or aborts a transaction. Resolves once the decision is replicated in the coordinator's
+   * log. The markers are written afterwards.
+   *
+   * The error NETWORK_EXCEPTION means that the request arrived on a connection that the producer
+   * has since replaced, so it may be a delayed duplicate. The caller must then close that
+   * connection instead of responding.
+   */
   endTransaction(request: EndRequest, signal: AbortSignal): Promise<ProducerReply> {
     return this.#call({ kind: 'end', request }, signal)
   }
@@ -118,10 +105,12 @@ export class TransactionService implements TransactionCoordinator, AsyncDisposab
     )
   }
 
+  /** Lists the transactional ids that this broker coordinates. */
   list(request: ListRequest, signal: AbortSignal): Promise<readonly ListedTransaction[]> {
     return this.runtime.runOnAll(replyTo => ({ kind: 'list', request, replyTo }), signal)
   }
 
+  /** The state machine of each shard that this broker coordinates, by partition. */
   shards(): ReadonlyMap<number, Transactions> {
     return this.runtime.machinesByPartition()
   }

@@ -59,8 +59,7 @@ export class AclsImage {
 
   /** All ACLs, sorted by resource pattern and then by `ruleKey`. */
   all(): Acl[] {
-    return this.#byPattern.sortedKeys().flatMap(key => {
-      const rules = present(this.#byPattern.get(key), 'ACL pattern is missing from the map')
+    return this.#byPattern.sortedValues().flatMap(rules => {
       return [...rules.keys()].sort().map(rule => present(rules.get(rule), 'ACL rule is missing'))
     })
   }

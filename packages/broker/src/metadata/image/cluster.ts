@@ -3,24 +3,15 @@
 import { assert, present } from '@klamm/base'
 import type {
   BrokerChangeRecord,
-  Endpoint,
-  FeatureRange,
   MetadataRecord,
   RegisterBrokerRecord,
   UnregisterBrokerRecord,
 } from '../records/records.ts'
 
-export interface BrokerImage {
+export interface BrokerImage
+  extends Omit<RegisterBrokerRecord, 'kind' | 'brokerId' | 'brokerEpoch'> {
   readonly id: number
   readonly epoch: number
-  readonly incarnationId: string
-  readonly endpoints: readonly Endpoint[]
-  readonly features: readonly FeatureRange[]
-  /** The broker's zone, which the Kafka protocol calls its rack. */
-  readonly zone: string | undefined
-  readonly fenced: boolean
-  readonly inControlledShutdown: boolean
-  readonly logDirs: readonly string[]
 }
 
 export class ClusterImage {
@@ -58,18 +49,8 @@ export class ClusterImage {
   toRecords(): MetadataRecord[] {
     return this.sortedIds().map(id => {
       const broker = present(this.brokers.get(id), 'broker is missing from the metadata image')
-      return {
-        kind: 'registerBroker',
-        brokerId: id,
-        brokerEpoch: broker.epoch,
-        incarnationId: broker.incarnationId,
-        endpoints: broker.endpoints,
-        features: broker.features,
-        zone: broker.zone,
-        fenced: broker.fenced,
-        inControlledShutdown: broker.inControlledShutdown,
-        logDirs: broker.logDirs,
-      }
+      const { id: brokerId, epoch: brokerEpoch, ...registration } = broker
+      return { kind: 'registerBroker', brokerId, brokerEpoch, ...registration }
     })
   }
 }

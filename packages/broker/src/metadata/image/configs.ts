@@ -1,7 +1,6 @@
 // The dynamic configs in a metadata image: the values that were set at run time for topics, brokers
 // and other resources.
 
-import { present } from '@klamm/base'
 import type { ConfigRecord, ConfigResourceType, MetadataRecord } from '../records/records.ts'
 import { configsBytes } from './image-bytes.ts'
 import { type MapDifference, PersistentMap } from './persistent-map.ts'
@@ -41,9 +40,7 @@ export class ConfigsImage {
 
   /** Resources with at least one value, sorted by type and name. */
   resources(): ResourceConfigs[] {
-    return this.#byResource
-      .sortedKeys()
-      .map(key => present(this.#byResource.get(key), 'config resource is missing from the map'))
+    return this.#byResource.sortedValues()
   }
 
   differences(after: ConfigsImage): MapDifference<ResourceConfigs>[] {
@@ -69,9 +66,7 @@ export class ConfigsImage {
   }
 }
 
-interface ChangedConfigs {
-  readonly type: ConfigResourceType
-  readonly name: string
+interface ChangedConfigs extends ResourceConfigs {
   readonly values: Map<string, string>
 }
 

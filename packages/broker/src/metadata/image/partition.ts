@@ -2,10 +2,10 @@
 
 import { assert } from '@klamm/base'
 import {
-  type LeaderRecoveryState,
   noLeader,
   type PartitionChangeRecord,
   type PartitionRecord,
+  type PartitionState,
   type Tier,
   type TopicId,
 } from '../records/records.ts'
@@ -14,25 +14,7 @@ import {
  * Invariants: the leader, if any, is in the ISR; ISR and ELR are disjoint subsets of the replicas;
  * replicas are distinct.
  */
-export interface PartitionImage {
-  /** The first replica is the preferred leader. */
-  readonly replicas: readonly number[]
-  readonly isr: readonly number[]
-  /** Eligible leader replicas: outside the ISR, but holding all committed records (KIP-966). */
-  readonly elr: readonly number[]
-  /**
-   * Fallback candidates for leadership. These replicas had all committed records when they stopped,
-   * but may have lost some since. The list starts with the most recent leader, which is elected if
-   * `isr` and `elr` are both empty. An unclean election also tries the rest of the list, in order.
-   */
-  readonly lastKnownElr: readonly number[]
-  readonly addingReplicas: readonly number[]
-  readonly removingReplicas: readonly number[]
-  /** -1 if there is no leader. */
-  readonly leader: number
-  readonly leaderRecoveryState: LeaderRecoveryState
-  readonly leaderEpoch: number
-  readonly partitionEpoch: number
+export interface PartitionImage extends PartitionState {
   /** Set once records of a tiered topic have left the brokers' disks. */
   readonly tier?: Tier
 }

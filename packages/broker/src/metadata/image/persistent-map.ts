@@ -95,6 +95,11 @@ export class PersistentMap<V> {
     return keys.sort()
   }
 
+  /** In the order of their keys. */
+  sortedValues(): V[] {
+    return this.sortedKeys().map(key => present(this.get(key), 'a key of the map has no value'))
+  }
+
   /**
    * Returns the keys whose values differ between this map and `after`. Values are compared by
    * object identity, and buckets that both maps share are skipped.

@@ -1,6 +1,5 @@
 // The client quotas in a metadata image (KIP-546), for users, client ids and IP addresses.
 
-import { present } from '@klamm/base'
 import type { ClientQuotaRecord, MetadataRecord, QuotaEntityPart } from '../records/records.ts'
 import { quotaBytes } from './image-bytes.ts'
 import { PersistentMap } from './persistent-map.ts'
@@ -42,9 +41,7 @@ export class QuotasImage {
 
   /** All quotas, sorted by entity. */
   all(): EntityQuotas[] {
-    return this.#byEntity
-      .sortedKeys()
-      .map(key => present(this.#byEntity.get(key), 'quota entity is missing from the map'))
+    return this.#byEntity.sortedValues()
   }
 
   with(changes: ReadonlyMap<string, EntityQuotas | undefined>): QuotasImage {

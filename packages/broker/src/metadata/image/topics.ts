@@ -150,9 +150,7 @@ export class TopicsImage {
  * A topic that a `TopicsDelta` is changing. The partition list is a copy, which the delta may
  * modify.
  */
-interface ChangedTopic {
-  readonly id: TopicId
-  readonly name: string
+interface ChangedTopic extends TopicImage {
   readonly partitions: PartitionImage[]
 }
 

@@ -86,9 +86,7 @@ export class UsersImage {
 
   /** Returns all credentials, sorted by mechanism and user. */
   all(): UserCredential[] {
-    return this.#credentials
-      .sortedKeys()
-      .map(key => present(this.#credentials.get(key), 'SCRAM credential is missing'))
+    return this.#credentials.sortedValues()
   }
 
   with(changes: ReadonlyMap<string, UserCredential | undefined>, decoyKey: string): UsersImage {

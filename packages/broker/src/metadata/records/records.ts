@@ -79,17 +79,17 @@ export interface RemoveTopicRecord {
 /** `recovering`: the leader was elected uncleanly and may lack records (KIP-704). */
 export type LeaderRecoveryState = 'recovered' | 'recovering'
 
-/**
- * The complete state of a partition. This record is written when the partition is created, and in
- * snapshots.
- */
-export interface PartitionRecord {
-  readonly kind: 'partition'
-  readonly topicId: TopicId
-  readonly partitionIndex: number
+export interface PartitionState {
+  /** The first replica is the preferred leader. */
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
+  /** Eligible leader replicas: outside the ISR, but holding all committed records (KIP-966). */
   readonly elr: readonly number[]
+  /**
+   * Fallback candidates for leadership. These replicas had all committed records when they stopped,
+   * but may have lost some since. The list starts with the most recent leader, which is elected if
+   * `isr` and `elr` are both empty. An unclean election also tries the rest of the list, in order.
+   */
   readonly lastKnownElr: readonly number[]
   readonly addingReplicas: readonly number[]
   readonly removingReplicas: readonly number[]
@@ -98,6 +98,16 @@ export interface PartitionRecord {
   readonly leaderRecoveryState: LeaderRecoveryState
   readonly leaderEpoch: number
   readonly partitionEpoch: number
+}
+
+/**
+ * The complete state of a partition. This record is written when the partition is created, and in
+ * snapshots.
+ */
+export interface PartitionRecord extends PartitionState {
+  readonly kind: 'partition'
+  readonly topicId: TopicId
+  readonly partitionIndex: number
 }
 
 /**

@@ -25,6 +25,7 @@ export interface GroupMetadataRecord {
 
 export interface GroupMetadataMember {
   readonly memberId: string
+  /** Set for static members (KIP-345). */
   readonly groupInstanceId: string | undefined
   readonly clientId: string
   readonly clientHost: string
@@ -44,6 +45,7 @@ export interface GroupMetadataMember {
    * coordinator needs them to check that a joining member is compatible.
    */
   readonly protocols: readonly MemberProtocol[]
+  /** The assignment of the latest stable generation; empty if there is none. */
   readonly assignment: Uint8Array
 }
 

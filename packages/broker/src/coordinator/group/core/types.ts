@@ -107,11 +107,7 @@ export interface JoinReply {
   readonly members: readonly JoinedMember[]
 }
 
-export interface SyncRequest {
-  readonly groupId: string
-  readonly generationId: number
-  readonly memberId: string
-  readonly groupInstanceId: string | undefined
+export interface SyncRequest extends HeartbeatRequest {
   /** If set, this must match the group's protocol type (KIP-559; version 5 and later). */
   readonly protocolType: string | undefined
   readonly protocolName: string | undefined
@@ -146,11 +142,7 @@ export interface LeavingMember {
 
 export interface LeaveReply {
   /** One result per member in the request, in request order. */
-  readonly members: readonly {
-    readonly memberId: string
-    readonly groupInstanceId: string | undefined
-    readonly error: ErrorName
-  }[]
+  readonly members: readonly (LeavingMember & { readonly error: ErrorName })[]
 }
 
 export interface OffsetCommitRequest {
@@ -243,12 +235,8 @@ export interface OffsetDeleteRequest {
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[]
 }
 
-export interface OffsetDeleteReply {
+export interface OffsetDeleteReply extends OffsetCommitReply {
   readonly error: ErrorName
-  readonly topics: readonly {
-    readonly topic: string
-    readonly partitions: readonly { readonly partition: number; readonly error: ErrorName }[]
-  }[]
 }
 
 export interface DescribedGroup {

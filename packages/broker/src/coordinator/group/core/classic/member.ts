@@ -1,31 +1,16 @@
 // A member of a classic group, as an immutable value.
 
+import { compareBytes } from '@klamm/base'
 import type { ReplyTo } from '../../../runtime/core/outcome.ts'
+import type { GroupMetadataMember } from '../records.ts'
 import type { JoinReply, JoinRequest, MemberProtocol, SyncReply } from '../types.ts'
 
-export interface Member {
-  readonly memberId: string
-  /** Set for static members (KIP-345). */
-  readonly groupInstanceId: string | undefined
-  readonly clientId: string
-  readonly clientHost: string
-  /**
-   * Lets the coordinator detect that this consumer's process has restarted. An embedded cluster
-   * gets a new run id on every start, and this field holds the run id from when the consumer
-   * joined. Set only if the consumer runs in the same process as the embedded cluster.
-   */
-  readonly runId?: string | undefined
+export interface Member extends GroupMetadataMember {
   /**
    * True if this consumer shared a process with an embedded cluster, and that cluster has since
    * restarted. The consumer is then presumed dead, so rebalances do not wait for it.
    */
   readonly isOrphaned: boolean
-  readonly sessionTimeoutMs: number
-  readonly rebalanceTimeoutMs: number
-  /** The supported protocols, in the member's order of preference. */
-  readonly protocols: readonly MemberProtocol[]
-  /** The assignment of the latest stable generation; empty if there is none. */
-  readonly assignment: Uint8Array
   /** True until the first JoinGroup response, before which the member cannot send heartbeats. */
   readonly isNew: boolean
   readonly awaitingJoin: ReplyTo<JoinReply> | undefined
@@ -102,15 +87,13 @@ export function hasSameProtocols(member: Member, protocols: readonly MemberProto
   return member.protocols.every((known, i) => {
     const other = protocols[i]
     return (
-      other !== undefined && known.name === other.name && isEqual(known.metadata, other.metadata)
+      other !== undefined &&
+      known.name === other.name &&
+      compareBytes(known.metadata, other.metadata) === 0
     )
   })
 }
 
 function rebalanceTimeoutOf(request: JoinRequest): number {
   return request.rebalanceTimeoutMs < 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs
-}
-
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, i) => byte === b[i])
 }
