@@ -41,10 +41,10 @@ const messages = {
 } as const
 
 /** `AlterJobsBody`, answered with `AlterJobsResult`. */
-export const AlterJobs = apiSchema({ key: 10_002, name: 'AlterJobs', ...messages })
+export const AlterJobs = apiSchema({ name: 'AlterJobs', ...messages })
 
 /** `ClaimJobsBody`, answered with `ClaimJobsResult`. */
-export const ClaimJobs = apiSchema({ key: 10_003, name: 'ClaimJobs', ...messages })
+export const ClaimJobs = apiSchema({ name: 'ClaimJobs', ...messages })
 
 /** A `JobQuery`, answered with its result in `JobQueries`. */
 export const DescribeJobs = apiSchema({
