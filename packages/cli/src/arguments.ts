@@ -119,3 +119,13 @@ function hintFor(value: number, isNumber: boolean): string {
   if (value >= minEpochMs) return '; if it is in microseconds, divide it by 1000'
   return value >= 1e8 ? `; if you meant seconds, write ${value}000` : '; it cannot be an offset'
 }
+
+/** Parses arguments of the form name=value. */
+export function nameValues(texts: readonly string[]): Readonly<Record<string, string>> {
+  return texts.reduce((before, text) => parseNameValue(text, before), {})
+}
+
+/** Collects the values of an option that may be repeated. */
+export function repeated(text: string, before: readonly string[] = []): string[] {
+  return [...before, text]
+}

@@ -1,6 +1,7 @@
 // What `klamm backup` and `klamm restore` share: choosing a point, progress and errors.
 
 import { ObjectStoreError } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
 import type { OnProgress, RestorePoint } from '@klamm/broker/restore'
 import { Argument, type Command } from 'commander'
 import { time } from './arguments.ts'
@@ -22,14 +23,14 @@ export function urlArgument(): Argument {
   return new Argument('<url>', 'the backup: s3://bucket/prefix or file:///path')
 }
 
-export function withPointOptions(command: Command, nowMs: () => number): Command {
+export function withPointOptions(command: Command): Command {
   return command
     .addArgument(urlArgument())
     .option(
       '--at <time>',
       'use the last point at or before this time, such as 2026-01-31T12:00Z or 15m (ago); ' +
         'by default the newest',
-      text => time(text, nowMs()),
+      text => time(text, nodeClock.wallMs()),
     )
     .option('--history <id>', 'use a point of this history, from `klamm backup ls`')
 }

@@ -19,6 +19,9 @@ export const exitCodes = {
   inconclusive: 12,
 } as const
 
+/** 128 + SIGINT, as shells report it. */
+export const sigintExitCode = 130
+
 /** Errors that mean that the named object does not exist. */
 const missing: ReadonlySet<KafkaErrorCode> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',

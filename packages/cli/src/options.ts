@@ -108,6 +108,12 @@ export function throttleOption(): Option {
   ).argParser(positive)
 }
 
+export function logLevelOption(stream: 'output' | 'error', level: 'warn' | 'error'): Option {
+  return new Option('--log-level <level>', `the minimum level logged to standard ${stream}`)
+    .choices(['debug', 'info', 'warn', 'error', 'silent'])
+    .default(level)
+}
+
 export type ConnectionOptions = Pick<
   GlobalOptions,
   'brokers' | 'commandConfig' | 'timeout' | 'peers' | 'network'

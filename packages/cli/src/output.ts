@@ -5,7 +5,7 @@
 import { styleText } from 'node:util'
 import type { Outcome } from '@klamm/client'
 import Table from 'cli-table3'
-import { Exit, exitOf } from './exit-codes.ts'
+import { Exit, type exitCodes, exitOf } from './exit-codes.ts'
 
 export interface OutputOptions {
   readonly format?: 'table' | 'json'
@@ -85,6 +85,12 @@ export function writeFormatted(text: string): void {
 /** Like `write`, to standard error: progress, hints and confirmations. */
 export function printStatus(...lines: readonly string[]): void {
   process.stderr.write(`${lines.map(oneLine).join('\n')}\n`)
+}
+
+/** Prints the reason, and returns the error that ends the command. */
+export function exitWith(code: keyof typeof exitCodes, reason: string): Exit {
+  printStatus(reason)
+  return new Exit(code)
 }
 
 /** The lines of a report. All but the first are indented, so that none can pass for a message. */

@@ -10,8 +10,6 @@ import { kafkaFlags } from './kafka-flags.ts'
 import { addGlobalOptions, nameOf } from './options.ts'
 import { stopSignal } from './stop-signal.ts'
 
-const nowMs = nodeClock.wallMs
-
 /**
  * The commands, in the order in which --help lists them. They are imported on demand so that a
  * broker starts quickly.
@@ -21,18 +19,15 @@ const commands = new Map<string, () => Promise<Command>>([
   ['broker', async () => (await import('./commands/broker.ts')).brokerCommand()],
   ['cluster', async () => (await import('./commands/cluster.ts')).clusterCommand()],
   ['console', async () => (await import('./commands/console.ts')).consoleCommand()],
-  ['topic', async () => (await import('./commands/topic.ts')).topicCommand(nowMs)],
+  ['topic', async () => (await import('./commands/topic.ts')).topicCommand()],
   ['produce', async () => (await import('./commands/produce.ts')).produceCommand()],
   [
     'consume',
-    async () => (await import('./commands/consume.ts')).consumeCommand(nowMs, abortOnStopSignal),
+    async () => (await import('./commands/consume.ts')).consumeCommand(abortOnStopSignal),
   ],
-  ['group', async () => (await import('./commands/group.ts')).groupCommand(nowMs)],
-  ['queue', async () => (await import('./commands/queue/command.ts')).queueCommand(nowMs)],
-  [
-    'subscription',
-    async () => (await import('./commands/subscription.ts')).subscriptionCommand(nowMs),
-  ],
+  ['group', async () => (await import('./commands/group.ts')).groupCommand()],
+  ['queue', async () => (await import('./commands/queue/command.ts')).queueCommand()],
+  ['subscription', async () => (await import('./commands/subscription.ts')).subscriptionCommand()],
   ['explain', async () => (await import('./commands/explain.ts')).explainCommand()],
   ['schema', async () => (await import('./commands/schema.ts')).schemaCommand(abortOnStopSignal)],
   ['txn', async () => (await import('./commands/txn.ts')).txnCommand()],
@@ -47,8 +42,8 @@ const commands = new Map<string, () => Promise<Command>>([
   ['bench', async () => (await import('./commands/bench.ts')).benchCommand(abortOnStopSignal)],
   ['test', async () => (await import('./commands/test.ts')).testCommand()],
   ['fault', async () => (await import('./commands/fault.ts')).faultCommand()],
-  ['backup', async () => (await import('./commands/backup.ts')).backupCommand(nowMs)],
-  ['restore', async () => (await import('./commands/restore.ts')).restoreCommand(nowMs)],
+  ['backup', async () => (await import('./commands/backup.ts')).backupCommand()],
+  ['restore', async () => (await import('./commands/restore.ts')).restoreCommand()],
   ['recover', async () => (await import('./commands/recover.ts')).recoverCommand()],
   ['log', async () => (await import('./commands/log.ts')).logCommand()],
 ])

@@ -1,5 +1,6 @@
 // Progress of a long operation: a bar on a terminal, no output otherwise.
 
+import { sigintExitCode } from './exit-codes.ts'
 import { printStatus } from './output.ts'
 
 export interface Progress extends Disposable {
@@ -10,9 +11,6 @@ export interface Progress extends Disposable {
 }
 
 const barWidth = 30
-
-/** The shell's exit code for a process terminated by SIGINT. */
-export const sigintExitCode = 130
 
 /**
  * The notice printed if the user presses Ctrl-C during a reassignment. The reassignment itself

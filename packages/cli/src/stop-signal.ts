@@ -1,5 +1,7 @@
 // Ctrl-C and SIGTERM: the first signal starts a graceful shutdown, a second one forces an exit.
 
+import { sigintExitCode } from './exit-codes.ts'
+
 /** The part of `process` that is used here; tests pass a fake. */
 export interface SignalSource {
   on(signal: 'SIGINT' | 'SIGTERM', run: () => void): unknown
@@ -11,9 +13,6 @@ export interface SignalSource {
  * from the terminal, and a moment later from npm.
  */
 const sameSignalMs = 300
-
-/** The shell's exit code for a process terminated by SIGINT. */
-const sigintExitCode = 130
 
 /** Resolves at the first stop signal. A later one exits the process immediately. */
 export function stopSignal(target: SignalSource, nowMs: () => number): Promise<void> {

@@ -3,9 +3,8 @@
 
 import { type Admin, type Kafka, KafkaError } from '@klamm/client'
 import { InvalidArgumentError } from 'commander'
-import { Exit } from '../exit-codes.ts'
 import { checkTopics } from '../inspect.ts'
-import { printStatus } from '../output.ts'
+import { exitWith, printStatus } from '../output.ts'
 import type { BenchOptions } from './bench-options.ts'
 import type { LoadSettings } from './settings.ts'
 
@@ -157,7 +156,6 @@ export class Targets {
     const offsets = await this.#admin.fetchTopicOffsets(name)
     if (offsets.some(({ low, high }) => high > low))
       return { name, partitions: offsets.map(({ partition }) => partition) }
-    printStatus(`klamm: ${name} has no records to read; ${advice}`)
-    throw new Exit('failed')
+    throw exitWith('failed', `klamm: ${name} has no records to read; ${advice}`)
   }
 }

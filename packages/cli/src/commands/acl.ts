@@ -4,6 +4,7 @@ import { type Acl, type AclDescription, type AclFilter, aclOperations } from '@k
 import { Command, InvalidArgumentError } from 'commander'
 import { withAdmin } from '../options.ts'
 import { counted, printRows, printStatus } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
 interface ResourceOptions {
   readonly topic?: string
@@ -33,7 +34,7 @@ export function aclCommand(): Command {
     .addCommand(remove())
 }
 
-function addResourceOptions(command: Command): Command {
+function addResourceOptions<C extends Command>(command: C): C {
   return command
     .option('--topic <name>', "a topic name, a prefix such as 'orders-*', or '*' for all topics")
     .option('--group <id>', 'a consumer group id; accepts the same wildcards as --topic')
@@ -138,27 +139,25 @@ function filtersOf(options: FilterOptions): AclFilter[] {
 }
 
 function list(): Command {
-  return addResourceOptions(new Command('ls'))
+  return addResourceOptions(new AdminCommand('ls'))
     .description('list ACLs, optionally filtered by user or resource')
     .option('--user <name>', 'list only the ACLs of this user or principal')
-    .action((options: FilterOptions, command: Command) =>
-      withAdmin(command, async (admin, globals) => {
-        const found = await Promise.all(
-          filtersOf(options).map(filter => {
-            const isLiteral = filter.patternType === 'literal' && filter.resourceName !== '*'
-            return admin.describeAcls(isLiteral ? { ...filter, patternType: 'covering' } : filter)
-          }),
-        )
-        printRows(globals, found.flat(), [
-          { title: 'USER', cell: ({ principal }) => principal.replace(/^User:/, '') },
-          { title: 'ALLOWED', cell: ({ permission }) => (permission === 'allow' ? 'yes' : 'no') },
-          { title: 'OPERATION', cell: ({ operation }) => operation },
-          { title: 'RESOURCE', cell: ({ resourceType }) => resourceType },
-          { title: 'NAME', cell: nameOf },
-          { title: 'HOST', cell: ({ host }) => host },
-        ])
-      }),
-    )
+    .connected(async ({ admin, globals }, options: FilterOptions) => {
+      const found = await Promise.all(
+        filtersOf(options).map(filter => {
+          const isLiteral = filter.patternType === 'literal' && filter.resourceName !== '*'
+          return admin.describeAcls(isLiteral ? { ...filter, patternType: 'covering' } : filter)
+        }),
+      )
+      printRows(globals, found.flat(), [
+        { title: 'USER', cell: ({ principal }) => principal.replace(/^User:/, '') },
+        { title: 'ALLOWED', cell: ({ permission }) => (permission === 'allow' ? 'yes' : 'no') },
+        { title: 'OPERATION', cell: ({ operation }) => operation },
+        { title: 'RESOURCE', cell: ({ resourceType }) => resourceType },
+        { title: 'NAME', cell: nameOf },
+        { title: 'HOST', cell: ({ host }) => host },
+      ])
+    })
 }
 
 function nameOf({ resourceName, patternType }: AclDescription): string {

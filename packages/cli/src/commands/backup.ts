@@ -12,15 +12,16 @@ import {
   withPointOptions,
 } from '../backup-store.ts'
 import { Exit } from '../exit-codes.ts'
-import { explicitTimeoutMs, type GlobalOptions, withAdmin } from '../options.ts'
+import { explicitTimeoutMs, type GlobalOptions } from '../options.ts'
 import { printFields, printRows, printStatus } from '../output.ts'
 import { progressOf } from '../progress.ts'
+import { AdminCommand } from './admin-command.ts'
 
-export function backupCommand(nowMs: () => number): Command {
+export function backupCommand(): Command {
   return new Command('backup')
     .description('list, verify and make the restore points of a backup')
     .addCommand(list())
-    .addCommand(verify(nowMs))
+    .addCommand(verify())
     .addCommand(now())
 }
 
@@ -28,22 +29,20 @@ export function backupCommand(nowMs: () => number): Command {
 const defaultNowMs = 600_000
 
 function now(): Command {
-  return new Command('now')
+  return new AdminCommand('now')
     .description('make the running cluster store a restore point; waits for up to 10 minutes')
-    .action((_options: object, command: Command) =>
-      withAdmin(command, async (admin, globals) => {
-        const timeoutMs = explicitTimeoutMs(command) ?? defaultNowMs
-        const { location, pointMs, damage, incomplete } = await admin.backUpNow({ timeoutMs })
-        const { timeText } = await import('@klamm/broker/restore')
-        printFields(globals, {
-          location,
-          point: pointMs === undefined ? pointMs : timeText(pointMs),
-          ...(damage !== undefined && { damage }),
-          ...(incomplete !== undefined && { incomplete }),
-        })
-        if ((damage ?? incomplete) !== undefined) throw new Exit('unhealthy')
-      }),
-    )
+    .connected(async ({ admin, globals }, _options: object, command: Command) => {
+      const timeoutMs = explicitTimeoutMs(command) ?? defaultNowMs
+      const { location, pointMs, damage, incomplete } = await admin.backUpNow({ timeoutMs })
+      const { timeText } = await import('@klamm/broker/restore')
+      printFields(globals, {
+        location,
+        point: pointMs === undefined ? pointMs : timeText(pointMs),
+        ...(damage !== undefined && { damage }),
+        ...(incomplete !== undefined && { incomplete }),
+      })
+      if ((damage ?? incomplete) !== undefined) throw new Exit('unhealthy')
+    })
 }
 
 function list(): Command {
@@ -110,8 +109,8 @@ async function printList(url: string, hasPoints: boolean, globals: GlobalOptions
   }
 }
 
-function verify(nowMs: () => number): Command {
-  return withPointOptions(new Command('verify'), nowMs)
+function verify(): Command {
+  return withPointOptions(new Command('verify'))
     .description('download and check one restore point; exit code 10 if it is damaged')
     .action((url: string, options: PointOptions, command: Command) =>
       explaining(async () => {

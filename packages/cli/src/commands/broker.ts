@@ -12,10 +12,11 @@ import { duration, nonNegativeInteger } from '../arguments.ts'
 import { parseConfigFile, warn } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import { noticeLimitedView } from '../inspect.ts'
-import { type ThrottleOption, throttleOption, withAdmin } from '../options.ts'
-import { printRows, printStatus, write } from '../output.ts'
+import { type ThrottleOption, throttleOption } from '../options.ts'
+import { exitWith, printRows, printStatus, write } from '../output.ts'
 import { progressOf, reassignmentsContinueNotice } from '../progress.ts'
 import { stopSignal } from '../stop-signal.ts'
+import { AdminCommand } from './admin-command.ts'
 
 /** Fits the 30 s after which most platforms kill a process, with time to flush. In ms. */
 const defaultHandOverMs = 25_000
@@ -51,80 +52,72 @@ export function brokerCommand(): Command {
 }
 
 function list(): Command {
-  return new Command('ls')
+  return new AdminCommand('ls')
     .alias('list')
     .description('list the brokers with their replica and leader counts')
-    .action((_options: object, command: Command) =>
-      withAdmin(command, async (admin, globals, kafka) => {
-        const { brokers, controllerId } = await admin.describeCluster({
-          includeFenced: true,
-        })
-        const replicas = new Map<number, number>()
-        const leaders = new Map<number, number>()
-        for await (const { partitions } of admin.topics({ includeInternal: true })) {
-          for (const partition of partitions) {
-            leaders.set(partition.leaderId, (leaders.get(partition.leaderId) ?? 0) + 1)
-            for (const id of partition.replicas) replicas.set(id, (replicas.get(id) ?? 0) + 1)
-          }
+    .connected(async ({ admin, globals, kafka }) => {
+      const { brokers, controllerId } = await admin.describeCluster({
+        includeFenced: true,
+      })
+      const replicas = new Map<number, number>()
+      const leaders = new Map<number, number>()
+      for await (const { partitions } of admin.topics({ includeInternal: true })) {
+        for (const partition of partitions) {
+          leaders.set(partition.leaderId, (leaders.get(partition.leaderId) ?? 0) + 1)
+          for (const id of partition.replicas) replicas.set(id, (replicas.get(id) ?? 0) + 1)
         }
-        const disks = await disksOf(admin)
-        const rows = brokers.map(broker => ({
-          ...broker,
-          ...disks.get(broker.brokerId),
-          isController: broker.brokerId === controllerId,
-          replicas: replicas.get(broker.brokerId) ?? 0,
-          leaders: leaders.get(broker.brokerId) ?? 0,
-        }))
-        printRows(globals, rows, [
-          { title: 'BROKER', cell: row => row.brokerId },
-          { title: 'ADDRESS', cell: row => `${row.host}:${row.port}` },
-          { title: 'ZONE', cell: row => row.rack },
-          { title: 'STATE', cell: row => (row.isFenced ? 'offline' : 'online') },
-          { title: 'REPLICAS', cell: row => row.replicas },
-          { title: 'LEADERS', cell: row => row.leaders },
-          { title: 'CONTROLLER', cell: row => (row.isController ? 'yes' : '') },
-          { title: 'DISK', cell: diskText },
-        ])
-        await noticeLimitedView(kafka)
-      }),
-    )
+      }
+      const disks = await disksOf(admin)
+      const rows = brokers.map(broker => ({
+        ...broker,
+        ...disks.get(broker.brokerId),
+        isController: broker.brokerId === controllerId,
+        replicas: replicas.get(broker.brokerId) ?? 0,
+        leaders: leaders.get(broker.brokerId) ?? 0,
+      }))
+      printRows(globals, rows, [
+        { title: 'BROKER', cell: row => row.brokerId },
+        { title: 'ADDRESS', cell: row => `${row.host}:${row.port}` },
+        { title: 'ZONE', cell: row => row.rack },
+        { title: 'STATE', cell: row => (row.isFenced ? 'offline' : 'online') },
+        { title: 'REPLICAS', cell: row => row.replicas },
+        { title: 'LEADERS', cell: row => row.leaders },
+        { title: 'CONTROLLER', cell: row => (row.isController ? 'yes' : '') },
+        { title: 'DISK', cell: diskText },
+      ])
+      await noticeLimitedView(kafka)
+    })
 }
 
 function drain(): Command {
-  return new Command('drain')
+  return new AdminCommand('drain')
     .description('move all replicas off a broker, before decommissioning it')
     .argument('<broker>', 'the broker id', nonNegativeInteger)
     .addOption(throttleOption())
-    .action((brokerId: number, options: ThrottleOption, command: Command) =>
-      withAdmin(command, async admin => {
-        const { brokers } = await admin.describeCluster({ includeFenced: true })
-        if (!brokers.some(broker => broker.brokerId === brokerId)) {
-          printStatus(`broker ${brokerId} does not exist`)
-          throw new Exit('notFound')
-        }
-        await drainBroker(admin, brokerId, options)
-        printStatus(`broker ${brokerId} is drained`)
-      }),
-    )
+    .connected(async ({ admin }, brokerId: number, options: ThrottleOption) => {
+      const { brokers } = await admin.describeCluster({ includeFenced: true })
+      if (!brokers.some(broker => broker.brokerId === brokerId))
+        throw exitWith('notFound', `broker ${brokerId} does not exist`)
+      await drainBroker(admin, brokerId, options)
+      printStatus(`broker ${brokerId} is drained`)
+    })
 }
 
 function remove(): Command {
-  return new Command('remove')
+  return new AdminCommand('remove')
     .description('decommission a stopped broker: reassign its replicas and unregister it')
     .argument('<broker>', 'the broker id', nonNegativeInteger)
     .addOption(throttleOption())
-    .action((brokerId: number, options: ThrottleOption, command: Command) =>
-      withAdmin(command, async admin => {
-        const { brokers } = await admin.describeCluster()
-        // A running broker cannot be unregistered, because it would register again immediately.
-        if (brokers.some(broker => broker.brokerId === brokerId))
-          throw new ConfigError(`broker ${brokerId} is running: stop it first`)
-        await drainBroker(admin, brokerId, options)
-        const { forgetBroker } = await import('@klamm/cluster/moves')
-        await forgetBroker(admin, brokerId)
-        printStatus(`broker ${brokerId} is unregistered`)
-      }),
-    )
+    .connected(async ({ admin }, brokerId: number, options: ThrottleOption) => {
+      const { brokers } = await admin.describeCluster()
+      // A running broker cannot be unregistered, because it would register again immediately.
+      if (brokers.some(broker => broker.brokerId === brokerId))
+        throw new ConfigError(`broker ${brokerId} is running: stop it first`)
+      await drainBroker(admin, brokerId, options)
+      const { forgetBroker } = await import('@klamm/cluster/moves')
+      await forgetBroker(admin, brokerId)
+      printStatus(`broker ${brokerId} is unregistered`)
+    })
 }
 
 async function drainBroker(admin: Admin, brokerId: number, options: ThrottleOption): Promise<void> {

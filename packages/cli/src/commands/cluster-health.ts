@@ -24,6 +24,7 @@ import { Exit } from '../exit-codes.ts'
 import { noticeLimitedView } from '../inspect.ts'
 import { type GlobalOptions, withAdmin } from '../options.ts'
 import { printFields, printStatus } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
 /** Interval between health checks with --wait, in ms. */
 const pollIntervalMs = 500
@@ -172,37 +173,35 @@ async function hasRecoveryGap(admin: Admin): Promise<boolean> {
 }
 
 export function acceptLossCommand(): Command {
-  return new Command('accept-loss')
+  return new AdminCommand('accept-loss')
     .description(
       'stop reporting the partitions that lost their last complete replica, and what a recovery may have lost',
     )
     .option('--yes', 'confirm that their records are gone')
-    .action(({ yes }: { readonly yes?: true }, command: Command) =>
-      withAdmin(command, async admin => {
-        const all = await admin.listTopics({ includeInternal: true })
-        const { settings, error } = await readReplicaSettings(admin, all)
-        if (error !== undefined) throw error
-        const topics = all.filter(topic => settings.get(topic)?.lost.length)
-        const hasGap = await hasRecoveryGap(admin)
-        if (topics.length === 0 && !hasGap) return printStatus('no partition is lost')
-        const names = topics.join(', ')
-        const gap = 'the recovery may have lost writes'
-        if (yes === undefined) {
-          const losses = [names ? `records of ${names} were lost` : [], hasGap ? gap : []].flat()
-          throw new InvalidArgumentError(`${losses.join(', and ')}; add --yes to accept that`)
-        }
-        if (topics.length > 0) {
-          const configs = { [replicaConfigs.lost]: null }
-          await admin.alterConfigs({
-            resources: topics.map(name => ({ type: 'topic', name, configs })),
-          })
-          printStatus(`accepted the loss of records in ${names}`)
-        }
-        if (!hasGap) return
+    .connected(async ({ admin }, { yes }: { readonly yes?: true }) => {
+      const all = await admin.listTopics({ includeInternal: true })
+      const { settings, error } = await readReplicaSettings(admin, all)
+      if (error !== undefined) throw error
+      const topics = all.filter(topic => settings.get(topic)?.lost.length)
+      const hasGap = await hasRecoveryGap(admin)
+      if (topics.length === 0 && !hasGap) return printStatus('no partition is lost')
+      const names = topics.join(', ')
+      const gap = 'the recovery may have lost writes'
+      if (yes === undefined) {
+        const losses = [names ? `records of ${names} were lost` : [], hasGap ? gap : []].flat()
+        throw new InvalidArgumentError(`${losses.join(', and ')}; add --yes to accept that`)
+      }
+      if (topics.length > 0) {
+        const configs = { [replicaConfigs.lost]: null }
         await admin.alterConfigs({
-          resources: [{ ...clusterWide, configs: { [recoveryGapConfig]: null } }],
+          resources: topics.map(name => ({ type: 'topic', name, configs })),
         })
-        printStatus(`accepted that ${gap}`)
-      }),
-    )
+        printStatus(`accepted the loss of records in ${names}`)
+      }
+      if (!hasGap) return
+      await admin.alterConfigs({
+        resources: [{ ...clusterWide, configs: { [recoveryGapConfig]: null } }],
+      })
+      printStatus(`accepted that ${gap}`)
+    })
 }

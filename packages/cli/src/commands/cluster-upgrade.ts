@@ -4,8 +4,8 @@ import type { FeatureDescription } from '@klamm/client'
 import { KafkaError } from '@klamm/client'
 import { describeFeatures, newestLevel } from '@klamm/client/internal'
 import { Command } from 'commander'
-import { withAdmin } from '../options.ts'
 import { printStatus } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
 interface Broker {
   /** Its id and address. */
@@ -21,33 +21,31 @@ interface Plan {
 }
 
 export function upgradeCommand(): Command {
-  return new Command('upgrade')
+  return new AdminCommand('upgrade')
     .description('finalize feature levels after a rolling upgrade; cannot be undone')
-    .action((_options: object, command: Command) =>
-      withAdmin(command, async (admin, _globals, kafka) => {
-        await using core = kafka.core()
-        const asked = (await admin.describeCluster()).brokers.map(({ brokerId, host, port }) =>
-          describeFeatures(core, { timeoutMs: 5_000 }, brokerId).then(
-            features => ({ label: `broker ${brokerId} (${host}:${port})`, features }),
-            // The controller refuses a level that such a broker lacks, and names the broker.
-            () => [],
-          ),
-        )
-        const brokers = (await Promise.all(asked)).flat()
-        if (brokers.length === 0)
-          brokers.push({ label: 'the broker', features: await admin.describeFeatures() })
-        const { updates, blocked } = planUpgrade(brokers)
-        if (blocked.length > 0) {
-          const remedy = 'finish the deploy or remove those brokers, and run this command again'
-          throw new KafkaError('INVALID_UPDATE_VERSION', `${blocked.join('; ')}; ${remedy}`)
-        }
-        if (updates.length > 0) await admin.updateFeatures({ updates })
-        const changes = updates.map(({ name, level }) => `${name} upgraded to ${level}`)
-        const isKlamm = brokers.some(each => supportedBy(each, 'klamm.version') > 0)
-        const newer = isKlamm ? blockersOf(brokers, 'klamm.version', newestLevel) : []
-        printStatus([...changes, ...newer].join(', ') || 'all features are up to date')
-      }),
-    )
+    .connected(async ({ admin, kafka }) => {
+      await using core = kafka.core()
+      const asked = (await admin.describeCluster()).brokers.map(({ brokerId, host, port }) =>
+        describeFeatures(core, { timeoutMs: 5_000 }, brokerId).then(
+          features => ({ label: `broker ${brokerId} (${host}:${port})`, features }),
+          // The controller refuses a level that such a broker lacks, and names the broker.
+          () => [],
+        ),
+      )
+      const brokers = (await Promise.all(asked)).flat()
+      if (brokers.length === 0)
+        brokers.push({ label: 'the broker', features: await admin.describeFeatures() })
+      const { updates, blocked } = planUpgrade(brokers)
+      if (blocked.length > 0) {
+        const remedy = 'finish the deploy or remove those brokers, and run this command again'
+        throw new KafkaError('INVALID_UPDATE_VERSION', `${blocked.join('; ')}; ${remedy}`)
+      }
+      if (updates.length > 0) await admin.updateFeatures({ updates })
+      const changes = updates.map(({ name, level }) => `${name} upgraded to ${level}`)
+      const isKlamm = brokers.some(each => supportedBy(each, 'klamm.version') > 0)
+      const newer = isKlamm ? blockersOf(brokers, 'klamm.version', newestLevel) : []
+      printStatus([...changes, ...newer].join(', ') || 'all features are up to date')
+    })
 }
 
 export function planUpgrade(brokers: readonly Broker[]): Plan {

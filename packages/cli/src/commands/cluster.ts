@@ -5,8 +5,8 @@ import { systemRandom } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import { Command } from 'commander'
 import { noticeLimitedView } from '../inspect.ts'
-import { withAdmin } from '../options.ts'
 import { isHumanReadable, printFields, printRows, printStatus, write } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 import { autopilotCommand } from './cluster-autopilot.ts'
 import { acceptLossCommand, healthCommand } from './cluster-health.ts'
 import { initCommand } from './cluster-init.ts'
@@ -26,19 +26,17 @@ export function clusterCommand(): Command {
 }
 
 function info(): Command {
-  return new Command('info')
+  return new AdminCommand('info')
     .description('show the cluster id, controller, brokers, and topic and partition counts')
-    .action((_options: object, command: Command) =>
-      withAdmin(command, async (admin, globals, kafka) => {
-        const [{ clusterId, controllerId, brokers }, sizes] = await Promise.all([
-          admin.describeCluster(),
-          countTopicsAndPartitions(admin),
-        ])
-        const ids = brokers.map(({ brokerId }) => brokerId)
-        printFields(globals, { clusterId, controller: controllerId, brokers: ids, ...sizes })
-        await noticeLimitedView(kafka)
-      }),
-    )
+    .connected(async ({ admin, globals, kafka }) => {
+      const [{ clusterId, controllerId, brokers }, sizes] = await Promise.all([
+        admin.describeCluster(),
+        countTopicsAndPartitions(admin),
+      ])
+      const ids = brokers.map(({ brokerId }) => brokerId)
+      printFields(globals, { clusterId, controller: controllerId, brokers: ids, ...sizes })
+      await noticeLimitedView(kafka)
+    })
 }
 
 async function countTopicsAndPartitions(
@@ -54,26 +52,24 @@ async function countTopicsAndPartitions(
 }
 
 function quorum(): Command {
-  return new Command('quorum')
+  return new AdminCommand('quorum')
     .description('show the voters and observers of the metadata quorum and their log end offsets')
-    .action((_options: object, command: Command) =>
-      withAdmin(command, async (admin, globals) => {
-        const { leaderId, leaderEpoch, highWatermark, voters, observers } =
-          await admin.describeQuorum()
-        const rows = [
-          ...voters.map(replica => ({ ...replica, role: 'voter' })),
-          ...observers.map(replica => ({ ...replica, role: 'observer' })),
-        ]
-        printRows(globals, rows, [
-          { title: 'BROKER', cell: row => row.replicaId },
-          { title: 'ROLE', cell: row => (row.replicaId === leaderId ? 'leader' : row.role) },
-          { title: 'END', cell: row => row.logEndOffset },
-          { title: 'DIRECTORY', cell: row => row.replicaDirectoryId },
-        ])
-        if (isHumanReadable(globals))
-          printStatus(`leader epoch ${leaderEpoch}, high watermark ${highWatermark}`)
-      }),
-    )
+    .connected(async ({ admin, globals }) => {
+      const { leaderId, leaderEpoch, highWatermark, voters, observers } =
+        await admin.describeQuorum()
+      const rows = [
+        ...voters.map(replica => ({ ...replica, role: 'voter' })),
+        ...observers.map(replica => ({ ...replica, role: 'observer' })),
+      ]
+      printRows(globals, rows, [
+        { title: 'BROKER', cell: row => row.replicaId },
+        { title: 'ROLE', cell: row => (row.replicaId === leaderId ? 'leader' : row.role) },
+        { title: 'END', cell: row => row.logEndOffset },
+        { title: 'DIRECTORY', cell: row => row.replicaDirectoryId },
+      ])
+      if (isHumanReadable(globals))
+        printStatus(`leader epoch ${leaderEpoch}, high watermark ${highWatermark}`)
+    })
 }
 
 function newId(): Command {

@@ -5,7 +5,7 @@ import { nodeClock } from '@klamm/base/node'
 import { Kafka, KafkaError, type KafkaOptions, type PasswordSasl } from '@klamm/client'
 import { startConsole } from '@klamm/console'
 import { Command, Option } from 'commander'
-import { nonNegativeInteger } from '../arguments.ts'
+import { nonNegativeInteger, repeated } from '../arguments.ts'
 import { warn } from '../config-file.ts'
 import { connect } from '../connect.ts'
 import { clientOptionsOf, type GlobalOptions } from '../options.ts'
@@ -29,7 +29,6 @@ interface ConsoleOptions extends GlobalOptions, RegistryOption {
 const mechanisms = ['scram-sha-512', 'scram-sha-256', 'plain'] as const
 
 export function consoleCommand(): Command {
-  const repeated = (text: string, others: readonly string[] = []) => [...others, text]
   return withoutCredentials(new Command('console'))
     .description('serve the web console for a cluster and stay in the foreground')
     .option('--host <address>', 'the address to listen on', '127.0.0.1')

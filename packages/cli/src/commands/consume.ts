@@ -1,5 +1,6 @@
 // klamm consume: prints the records of a topic, one per line.
 
+import { nodeClock } from '@klamm/base/node'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, offsetSpecHelp, parseOffsetSpec, properties } from '../arguments.ts'
 import { clusterCheck } from '../consume/cluster-check.ts'
@@ -37,12 +38,12 @@ interface ConsumeOptions extends RegistryOption {
  */
 const minCloseTimeoutMs = 2_000
 
-export function consumeCommand(nowMs: () => number, stopped: () => AbortSignal): Command {
+export function consumeCommand(stopped: () => AbortSignal): Command {
   return withOptions(withoutCredentials(new Command('consume')))
     .description('write the records of a topic to standard output, until Ctrl-C')
     .argument('<topic>')
     .action(async (topic: string, options: ConsumeOptions, command: Command) => {
-      const source = sourceOf(topic, options, nowMs())
+      const source = sourceOf(topic, options, nodeClock.wallMs())
       const format = recordFormat(formatOf(options))
       const { count = Number.POSITIVE_INFINITY, timeoutMs: idleMs } = options
       const { stopsAtEnd } = source

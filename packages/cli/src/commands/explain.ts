@@ -13,7 +13,6 @@ import {
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { duration } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
-import { withAdmin } from '../options.ts'
 import {
   isHumanReadable,
   oneLine,
@@ -22,6 +21,7 @@ import {
   write,
   writeFormatted,
 } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
 const descriptions: Readonly<Record<ExplainKind, string>> = {
   group: 'diagnose why a consumer group or share group is stuck or behind',
@@ -38,7 +38,7 @@ export function explainCommand(): Command {
 }
 
 function subcommand(kind: ExplainKind): Command {
-  return new Command(kind)
+  return new AdminCommand(kind)
     .description(descriptions[kind])
     .argument(`<${kind}>`)
     .addOption(
@@ -46,19 +46,16 @@ function subcommand(kind: ExplainKind): Command {
         .argParser(windowMs)
         .default(defaultWindowMs, '10s'),
     )
-    .action((name: string, { window }: { window: number }, command: Command) =>
-      withAdmin(command, async (_admin, globals, kafka) => {
-        if (isHumanReadable(globals))
-          printStatus(`observing ${kind} ${name} for ${window / 1_000} s`)
-        await using core = kafka.core()
-        const explanation = await explain(core, { kind, name, windowMs: window })
-        if (isHumanReadable(globals)) print(explanation)
-        else printJson(explanation)
-        const { severity } = explanation.diagnosis
-        if (severity === 'problem') throw new Exit('unhealthy')
-        if (severity === 'unknown') throw new Exit('failed')
-      }),
-    )
+    .connected(async ({ globals, kafka }, name: string, { window }: { window: number }) => {
+      if (isHumanReadable(globals)) printStatus(`observing ${kind} ${name} for ${window / 1_000} s`)
+      await using core = kafka.core()
+      const explanation = await explain(core, { kind, name, windowMs: window })
+      if (isHumanReadable(globals)) print(explanation)
+      else printJson(explanation)
+      const { severity } = explanation.diagnosis
+      if (severity === 'problem') throw new Exit('unhealthy')
+      if (severity === 'unknown') throw new Exit('failed')
+    })
 }
 
 function windowMs(text: string): number {

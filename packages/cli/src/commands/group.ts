@@ -1,5 +1,6 @@
 // klamm group: consumer groups and share groups, their members, their lag and offset resets.
 
+import { nodeClock } from '@klamm/base/node'
 import type { MemberDescription, ShareGroupDescription } from '@klamm/client'
 import {
   type AnyGroup,
@@ -12,49 +13,48 @@ import {
 import { shellWord } from '@klamm/inspect/state/core/shell-word'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { integerList, offsetSpecHelp, parseOffsetSpec } from '../arguments.ts'
-import { Exit } from '../exit-codes.ts'
 import { checkGroups, noticeLimitedView } from '../inspect.ts'
-import { type GlobalOptions, withAdmin } from '../options.ts'
+import type { GlobalOptions } from '../options.ts'
 import {
   type Column,
+  exitWith,
   isHumanReadable,
   printJson,
   printOutcomes,
   printRows,
   printStatus,
 } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
-export function groupCommand(nowMs: () => number): Command {
+export function groupCommand(): Command {
   return new Command('group')
     .description('list, describe and delete consumer and share groups; show lag and reset offsets')
     .addCommand(list())
     .addCommand(describe())
     .addCommand(lag())
-    .addCommand(seek(nowMs))
+    .addCommand(seek())
     .addCommand(remove())
 }
 
 function list(): Command {
-  return new Command('ls')
+  return new AdminCommand('ls')
     .alias('list')
     .description('list all groups')
-    .action((_options: object, command: Command) =>
-      withAdmin(command, async (admin, globals, kafka) => {
-        const groups = await admin.listGroups()
-        const queues = new Set(await kafka.listQueues())
-        const rows = groups.map(each => ({
-          ...each,
-          queue: queues.has(each.groupId) ? each.groupId : undefined,
-        }))
-        printRows(globals, rows, [
-          { title: 'GROUP', cell: ({ groupId }) => groupId },
-          { title: 'STATE', cell: ({ state }) => state },
-          { title: 'TYPE', cell: ({ groupType }) => groupType },
-          { title: 'USED BY', cell: ({ queue }) => queue && `queue ${queue}` },
-        ])
-        await noticeLimitedView(kafka)
-      }),
-    )
+    .connected(async ({ admin, globals, kafka }) => {
+      const groups = await admin.listGroups()
+      const queues = new Set(await kafka.listQueues())
+      const rows = groups.map(each => ({
+        ...each,
+        queue: queues.has(each.groupId) ? each.groupId : undefined,
+      }))
+      printRows(globals, rows, [
+        { title: 'GROUP', cell: ({ groupId }) => groupId },
+        { title: 'STATE', cell: ({ state }) => state },
+        { title: 'TYPE', cell: ({ groupType }) => groupType },
+        { title: 'USED BY', cell: ({ queue }) => queue && `queue ${queue}` },
+      ])
+      await noticeLimitedView(kafka)
+    })
 }
 
 type Member = Pick<MemberDescription, 'memberId' | 'clientId' | 'clientHost' | 'assignment'>
@@ -79,26 +79,24 @@ function partitionsText(assignment: MemberDescription['assignment'] = []): strin
 }
 
 function describe(): Command {
-  return new Command('describe')
+  return new AdminCommand('describe')
     .alias('info')
     .description('show the members of a group and their assigned partitions')
     .argument('<group>')
-    .action((groupId: string, _options: object, command: Command) =>
-      withAdmin(command, async (admin, globals) => {
-        const group = existing(groupId, await findGroup(admin, groupId))
-        if (group.groupType === 'share') return printShareGroup(globals, group)
-        if (!isHumanReadable(globals)) {
-          const members = group.members.map(({ metadataBytes, assignmentBytes, ...rest }) => rest)
-          return printJson({ ...group, members })
-        }
-        const assignor = group.protocol === '' ? 'no assignor' : group.protocol
-        const isClassic = group.groupType === 'classic'
-        const epoch = isClassic ? '' : `, consumer protocol, group epoch ${group.groupEpoch}`
-        printStatus(`${groupId}: ${group.state}, ${assignor}${epoch}`)
-        printRows(globals, group.members, isClassic ? memberColumns : consumerMemberColumns)
-        noticeProgress(group)
-      }),
-    )
+    .connected(async ({ admin, globals }, groupId: string) => {
+      const group = existing(groupId, await findGroup(admin, groupId))
+      if (group.groupType === 'share') return printShareGroup(globals, group)
+      if (!isHumanReadable(globals)) {
+        const members = group.members.map(({ metadataBytes, assignmentBytes, ...rest }) => rest)
+        return printJson({ ...group, members })
+      }
+      const assignor = group.protocol === '' ? 'no assignor' : group.protocol
+      const isClassic = group.groupType === 'classic'
+      const epoch = isClassic ? '' : `, consumer protocol, group epoch ${group.groupEpoch}`
+      printStatus(`${groupId}: ${group.state}, ${assignor}${epoch}`)
+      printRows(globals, group.members, isClassic ? memberColumns : consumerMemberColumns)
+      noticeProgress(group)
+    })
 }
 
 /** A stuck group is `Stable` too, and only watching it can tell. */
@@ -118,23 +116,21 @@ function printShareGroup(globals: GlobalOptions, group: ShareGroupDescription): 
 }
 
 function lag(): Command {
-  return new Command('lag')
+  return new AdminCommand('lag')
     .description('show the consumer lag of a group by partition')
     .argument('<group>')
-    .action((groupId: string, _options: object, command: Command) =>
-      withAdmin(command, async (admin, globals, kafka) => {
-        const group = await findGroup(admin, groupId)
-        // Continue even if `findGroup` found nothing: groups of other types, such as `streams`,
-        // also have committed offsets.
-        const positions = await fetchPositions(admin, group ?? { groupId, groupType: 'classic' })
-        if (positions.length === 0) existing(groupId, group)
-        await using core = kafka.core()
-        const { lagsOf, error } = await readLags(core, [{ group, positions }])
-        printLags(globals, lagsOf({ group, positions }), group?.groupType === 'share')
-        await noticeLimitedView(kafka)
-        if (error !== undefined) throw error
-      }),
-    )
+    .connected(async ({ admin, globals, kafka }, groupId: string) => {
+      const group = await findGroup(admin, groupId)
+      // Continue even if `findGroup` found nothing: groups of other types, such as `streams`,
+      // also have committed offsets.
+      const positions = await fetchPositions(admin, group ?? { groupId, groupType: 'classic' })
+      if (positions.length === 0) existing(groupId, group)
+      await using core = kafka.core()
+      const { lagsOf, error } = await readLags(core, [{ group, positions }])
+      printLags(globals, lagsOf({ group, positions }), group?.groupType === 'share')
+      await noticeLimitedView(kafka)
+      if (error !== undefined) throw error
+    })
 }
 
 function printLags(globals: GlobalOptions, lags: readonly PartitionLag[], isShare: boolean): void {
@@ -180,8 +176,8 @@ function onlyTopic(topic: string, before: string | undefined): string {
   throw new InvalidArgumentError('only one topic can be given')
 }
 
-function seek(nowMs: () => number): Command {
-  return new Command('seek')
+function seek(): Command {
+  return new AdminCommand('seek')
     .description('reset the offsets of a group; it must have no active members')
     .argument('<group>')
     .requiredOption('-t, --topic <topic>', '', onlyTopic)
@@ -195,43 +191,38 @@ function seek(nowMs: () => number): Command {
         "commit the offsets; as in Kafka's tool, the flags --to-… need it, but --to does not",
       ).conflicts('dryRun'),
     )
-    .action((groupId: string, options: SeekOptions, command: Command) =>
-      withAdmin(command, async (admin, globals, kafka) => {
-        const { topic, partitions, toEarliest, toLatest, toDatetime, execute } = options
-        const lacksExecute = (toEarliest ?? toLatest ?? toDatetime) !== undefined && !execute
-        const dryRun = options.dryRun ?? lacksExecute
-        const to = parseOffsetSpec(options.to, nowMs())
-        await checkGroups(kafka, [groupId], 'reset')
-        const request = { groupId, topic, partitions, to, dryRun }
-        const isShare = options.share ?? (await findGroup(admin, groupId))?.groupType === 'share'
-        const offsets = await (isShare
-          ? admin.resetShareOffsets(request)
-          : admin.resetOffsets(request))
-        printRows(globals, offsets, [
-          { title: 'PARTITION', cell: ({ partition }) => partition },
-          { title: 'OFFSET', cell: ({ offset }) => offset },
-        ])
-        if (lacksExecute && !options.dryRun) printStatus('nothing was committed; add --execute')
-      }),
-    )
+    .connected(async ({ admin, globals, kafka }, groupId: string, options: SeekOptions) => {
+      const { topic, partitions, toEarliest, toLatest, toDatetime, execute } = options
+      const lacksExecute = (toEarliest ?? toLatest ?? toDatetime) !== undefined && !execute
+      const dryRun = options.dryRun ?? lacksExecute
+      const to = parseOffsetSpec(options.to, nodeClock.wallMs())
+      await checkGroups(kafka, [groupId], 'reset')
+      const request = { groupId, topic, partitions, to, dryRun }
+      const isShare = options.share ?? (await findGroup(admin, groupId))?.groupType === 'share'
+      const offsets = await (isShare
+        ? admin.resetShareOffsets(request)
+        : admin.resetOffsets(request))
+      printRows(globals, offsets, [
+        { title: 'PARTITION', cell: ({ partition }) => partition },
+        { title: 'OFFSET', cell: ({ offset }) => offset },
+      ])
+      if (lacksExecute && !options.dryRun) printStatus('nothing was committed; add --execute')
+    })
 }
 
 function remove(): Command {
-  return new Command('delete')
+  return new AdminCommand('delete')
     .alias('rm')
     .description('delete empty groups and their committed offsets')
     .argument('<groups...>')
-    .addOption(new Option('--yes', 'confirm the deletion').makeOptionMandatory())
-    .action((groupIds: string[], _options: object, command: Command) =>
-      withAdmin(command, async (admin, _globals, kafka) => {
-        await checkGroups(kafka, groupIds, 'delete')
-        printOutcomes(await admin.deleteGroups(groupIds, { failures: 'return' }), 'is deleted')
-      }),
-    )
+    .requiredOption('--yes', 'confirm the deletion')
+    .connected(async ({ admin, kafka }, groupIds: string[]) => {
+      await checkGroups(kafka, groupIds, 'delete')
+      printOutcomes(await admin.deleteGroups(groupIds, { failures: 'return' }), 'is deleted')
+    })
 }
 
 function existing(groupId: string, group: AnyGroup | undefined): AnyGroup {
   if (group !== undefined) return group
-  printStatus(`there is no group ${groupId}`)
-  throw new Exit('notFound')
+  throw exitWith('notFound', `there is no group ${groupId}`)
 }

@@ -2,26 +2,24 @@
 
 import type { Admin, TopicPartition } from '@klamm/client'
 import { Command } from 'commander'
-import { withAdmin } from '../options.ts'
 import { counted, printStatus } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
 export function leaderCommand(): Command {
   return new Command('leader').description('run partition leader elections').addCommand(
-    new Command('elect')
+    new AdminCommand('elect')
       .description('elect the preferred leaders of these topics, or of all topics')
       .argument('[topics...]')
       .option(
         '--unclean',
         'allow out-of-sync replicas to become leaders of offline partitions; records may be lost',
       )
-      .action((topics: string[], options: { readonly unclean?: true }, command: Command) =>
-        withAdmin(command, async admin => {
-          const partitions = await partitionsOf(admin, topics)
-          const electionType = options.unclean ? 'unclean' : 'preferred'
-          await admin.electLeaders({ partitions, electionType })
-          printStatus(`leader election completed for ${counted(partitions.length, 'partition')}`)
-        }),
-      ),
+      .connected(async ({ admin }, topics: string[], options: { readonly unclean?: true }) => {
+        const partitions = await partitionsOf(admin, topics)
+        const electionType = options.unclean ? 'unclean' : 'preferred'
+        await admin.electLeaders({ partitions, electionType })
+        printStatus(`leader election completed for ${counted(partitions.length, 'partition')}`)
+      }),
   )
 }
 

@@ -8,7 +8,7 @@ import { Command } from 'commander'
 import { nonNegativeInteger } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
-import { isHumanReadable, printJson, printRows, printStatus, write } from '../output.ts'
+import { exitWith, isHumanReadable, printJson, printRows, write } from '../output.ts'
 import { progressOf } from '../progress.ts'
 
 export function logCommand(): Command {
@@ -92,8 +92,7 @@ function dump(): Command {
       })
       if (isDamaged) throw new Exit('unhealthy')
       if (isAny || (options.topic === undefined && options.partition === undefined)) return
-      printStatus('klamm: no matching batch found')
-      throw new Exit('notFound')
+      throw exitWith('notFound', 'klamm: no matching batch found')
     })
 }
 
@@ -156,7 +155,6 @@ async function readable<T>(read: () => Promise<T>): Promise<T> {
     return await read()
   } catch (error) {
     if (!(error instanceof StorageError)) throw error
-    printStatus(`klamm: ${error.message}`)
-    throw new Exit(error.code === 'foreign' ? 'notFound' : 'failed')
+    throw exitWith(error.code === 'foreign' ? 'notFound' : 'failed', `klamm: ${error.message}`)
   }
 }

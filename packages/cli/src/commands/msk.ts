@@ -6,6 +6,7 @@ import { nodeClock } from '@klamm/base/node'
 import type { MskOptions } from '@klamm/msk'
 import { Command, Option } from 'commander'
 import { nonNegativeInteger } from '../arguments.ts'
+import { logLevelOption } from '../options.ts'
 import { write } from '../output.ts'
 import { stopSignal } from '../stop-signal.ts'
 
@@ -64,11 +65,7 @@ function serveCommand(): Command {
       nonNegativeInteger,
       20_000,
     )
-    .addOption(
-      new Option('--log-level <level>', 'the minimum level logged to standard error')
-        .choices(['debug', 'info', 'warn', 'error', 'silent'])
-        .default('warn'),
-    )
+    .addOption(logLevelOption('error', 'warn'))
     .action(serve)
 }
 

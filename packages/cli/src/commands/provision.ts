@@ -9,9 +9,9 @@ import type { Operation, ProvisionedCluster, ProvisionSpec } from '@klamm/provis
 import { Command, Option } from 'commander'
 import { duration, nonNegativeInteger } from '../arguments.ts'
 import { parseConfigFile } from '../config-file.ts'
-import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
 import {
+  exitWith,
   isHumanReadable,
   printFields,
   printJson,
@@ -217,8 +217,7 @@ async function warnOfConfigs(spec: ProvisionSpec): Promise<void> {
 async function existing(cluster: ProvisionedCluster) {
   const found = await cluster.status()
   if (found !== undefined) return found
-  printStatus('the cluster does not exist; create it with `klamm provision apply`')
-  throw new Exit('notFound')
+  throw exitWith('notFound', 'the cluster does not exist; create it with `klamm provision apply`')
 }
 
 /**
@@ -261,10 +260,8 @@ function printOperation(
   id: number,
 ): void {
   const operation = operations.find(each => each.id === id)
-  if (operation === undefined) {
-    printStatus(`operation ${id} was not found; \`klamm provision status\` lists the recent ones`)
-    throw new Exit('notFound')
-  }
+  const missing = `operation ${id} was not found; \`klamm provision status\` lists the recent ones`
+  if (operation === undefined) throw exitWith('notFound', missing)
   if (!isHumanReadable(options)) {
     printJson(operation)
     return

@@ -2,9 +2,9 @@
 
 import type { Admin, QuotaEntity } from '@klamm/client'
 import { Command, InvalidArgumentError } from 'commander'
-import { parseNameValue } from '../arguments.ts'
-import { withAdmin } from '../options.ts'
+import { nameValues } from '../arguments.ts'
 import { counted, printRows, printStatus } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
 interface EntityOptions {
   readonly user?: string
@@ -21,7 +21,7 @@ export function quotaCommand(): Command {
 }
 
 /** Adds the options that select the quota entity. */
-function withEntityOptions(command: Command): Command {
+function withEntityOptions<C extends Command>(command: C): C {
   return command
     .option('--user <name>', "a user; '' for the default user quota")
     .option(
@@ -40,58 +40,49 @@ function entityOf({ user, clientId, ip }: EntityOptions): QuotaEntity {
 }
 
 function list(): Command {
-  return new Command('ls').description('list quotas').action((_options: object, command: Command) =>
-    withAdmin(command, async (admin, globals) => {
-      const rows = (await admin.describeQuotas()).flatMap(({ entity, limits }) =>
-        Object.entries(limits).map(([limit, value]) => ({ ...entity, limit, value })),
-      )
-      const nameOf = (name: string | null | undefined) => (name === null ? '<default>' : name)
-      printRows(globals, rows, [
-        { title: 'USER', cell: ({ user }) => nameOf(user) },
-        { title: 'CLIENT', cell: ({ clientId }) => nameOf(clientId) },
-        { title: 'IP', cell: ({ ip }) => nameOf(ip) },
-        { title: 'LIMIT', cell: ({ limit }) => limit },
-        { title: 'VALUE', cell: ({ value }) => value },
-      ])
-    }),
-  )
+  return new AdminCommand('ls').description('list quotas').connected(async ({ admin, globals }) => {
+    const rows = (await admin.describeQuotas()).flatMap(({ entity, limits }) =>
+      Object.entries(limits).map(([limit, value]) => ({ ...entity, limit, value })),
+    )
+    const nameOf = (name: string | null | undefined) => (name === null ? '<default>' : name)
+    printRows(globals, rows, [
+      { title: 'USER', cell: ({ user }) => nameOf(user) },
+      { title: 'CLIENT', cell: ({ clientId }) => nameOf(clientId) },
+      { title: 'IP', cell: ({ ip }) => nameOf(ip) },
+      { title: 'LIMIT', cell: ({ limit }) => limit },
+      { title: 'VALUE', cell: ({ value }) => value },
+    ])
+  })
 }
 
 function set(): Command {
-  return withEntityOptions(new Command('set'))
+  return withEntityOptions(new AdminCommand('set'))
     .description('set quota limits; an empty value (name=) removes a limit')
     .argument(
       '<limits...>',
       'producer_byte_rate=1000000, consumer_byte_rate, request_percentage, …',
     )
-    .action((given: string[], options: EntityOptions, command: Command) =>
-      withAdmin(command, async admin => {
-        const texts = given.reduce<Readonly<Record<string, string>>>(
-          (before, text) => parseNameValue(text, before),
-          {},
-        )
-        const limits = Object.fromEntries(
-          Object.entries(texts).map(([key, text]) => [key, text === '' ? undefined : Number(text)]),
-        )
-        await alter(admin, entityOf(options), limits)
-      }),
-    )
+    .connected(async ({ admin }, given: string[], options: EntityOptions) => {
+      const texts = nameValues(given)
+      const limits = Object.fromEntries(
+        Object.entries(texts).map(([key, text]) => [key, text === '' ? undefined : Number(text)]),
+      )
+      await alter(admin, entityOf(options), limits)
+    })
 }
 
 function remove(): Command {
-  return withEntityOptions(new Command('delete'))
+  return withEntityOptions(new AdminCommand('delete'))
     .description('remove all quota limits of a user, client id or IP address')
-    .action((options: EntityOptions, command: Command) =>
-      withAdmin(command, async admin => {
-        const entity = entityOf(options)
-        const filter = Object.entries(entity).flatMap(([type, name]) =>
-          name === undefined ? [] : [[type, { name }] as const],
-        )
-        const [found] = await admin.describeQuotas(Object.fromEntries(filter))
-        const keys = Object.keys(found?.limits ?? {})
-        await alter(admin, entity, Object.fromEntries(keys.map(key => [key, undefined])))
-      }),
-    )
+    .connected(async ({ admin }, options: EntityOptions) => {
+      const entity = entityOf(options)
+      const filter = Object.entries(entity).flatMap(([type, name]) =>
+        name === undefined ? [] : [[type, { name }] as const],
+      )
+      const [found] = await admin.describeQuotas(Object.fromEntries(filter))
+      const keys = Object.keys(found?.limits ?? {})
+      await alter(admin, entity, Object.fromEntries(keys.map(key => [key, undefined])))
+    })
 }
 
 async function alter(

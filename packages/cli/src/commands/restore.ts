@@ -1,7 +1,7 @@
 // klamm restore: writes the data directories of a new cluster from a point of a backup.
 
 import { uuidFrom } from '@klamm/base'
-import { systemRandom } from '@klamm/base/node'
+import { nodeClock, systemRandom } from '@klamm/base/node'
 import type { RestorePoint, WantedLayout } from '@klamm/broker/restore'
 import type { PlannedBroker } from '@klamm/node/objects/restore-directory'
 import { Command, InvalidArgumentError, Option } from 'commander'
@@ -33,8 +33,8 @@ interface RestoreOptions extends PointOptions {
 const maxBrokers = 780
 const maxNamedTopics = 10
 
-export function restoreCommand(nowMs: () => number): Command {
-  return withPointOptions(new Command('restore'), nowMs)
+export function restoreCommand(): Command {
+  return withPointOptions(new Command('restore'))
     .description('write the data directories of a cluster from its backup')
     .requiredOption('--data <directory>', 'a new or empty directory')
     .option(
@@ -62,7 +62,7 @@ export function restoreCommand(nowMs: () => number): Command {
       ).conflicts('continueHistory'),
     )
     .action((url: string, options: RestoreOptions, command: Command) =>
-      explaining(() => restore(url, options, command.optsWithGlobals<GlobalOptions>(), nowMs)),
+      explaining(() => restore(url, options, command.optsWithGlobals<GlobalOptions>())),
     )
 }
 
@@ -77,7 +77,6 @@ async function restore(
   url: string,
   options: RestoreOptions,
   globals: GlobalOptions,
-  nowMs: () => number,
 ): Promise<void> {
   const { data: path, continueHistory: continuesHistory = false } = options
   if (path === '') throw new InvalidArgumentError('--data must name a directory')
@@ -117,7 +116,7 @@ async function restore(
   printStatus(
     ...nextSteps(path, brokers),
     ...(options.clone ? cloneNotice(others.map(({ name }) => name)) : [storeNotice]),
-    ...expiryWarning(point, nowMs()),
+    ...expiryWarning(point, nodeClock.wallMs()),
   )
 }
 

@@ -1,7 +1,7 @@
 // klamm subscription: the queues that topics feed. `klamm queue` has the commands for their jobs.
 
+import { nodeClock } from '@klamm/base/node'
 import {
-  type ClientCore,
   deleteSubscription,
   describeSubscription,
   replaySubscription,
@@ -18,21 +18,21 @@ import { withAdmin } from '../options.ts'
 import {
   counted,
   isHumanReadable,
-  type OutputOptions,
   printFields,
   printJson,
   printRows,
   printStatus,
   write,
 } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 import { timeText } from './queue/queue-output.ts'
 
-export function subscriptionCommand(nowMs: () => number): Command {
+export function subscriptionCommand(): Command {
   return new Command('subscription')
     .description('list, describe, replay and delete the subscriptions of topics')
     .addCommand(list())
     .addCommand(describe())
-    .addCommand(replay(nowMs))
+    .addCommand(replay())
     .addCommand(passedOver())
     .addCommand(remove())
 }
@@ -50,71 +50,58 @@ function subscriptionArgument(): Argument {
   })
 }
 
-function withCore(
-  command: Command,
-  use: (core: ClientCore, globals: OutputOptions) => Promise<void>,
-): Promise<void> {
-  return withAdmin(command, async (_admin, globals, kafka) => {
-    await using core = kafka.core()
-    await use(core, globals)
-  })
-}
-
 function list(): Command {
-  return new Command('ls')
+  return new AdminCommand('ls')
     .alias('list')
     .description('list subscriptions with their lag, missed events and dead letters')
     .argument('[topic]', 'list only those of this topic')
-    .action((topic: string | undefined, _options: object, command: Command) =>
-      withAdmin(command, async (_admin, globals, kafka) => {
-        await noticeLimitedView(kafka)
-        await using core = kafka.core()
-        const rows = await readSubscriptions(core, topic)
-        // A misspelled topic is an error. A deleted one may still have subscriptions.
-        if (topic !== undefined && rows.length === 0) await core.metadata.topic(topic)
-        printRows(globals, rows, [
-          { title: 'SUBSCRIPTION', cell: row => row.queue },
-          { title: 'LAG', cell: row => (row.isFull ? `${row.lag} (full)` : row.lag) },
-          { title: 'MISSED', cell: row => row.missed },
-          { title: 'DEAD', cell: row => row.deadLetters },
-          { title: 'WORKERS', cell: row => row.workers },
-        ])
-        for (const { queue, error } of rows) if (error) printStatus(`klamm: ${queue}: ${error}`)
-      }),
-    )
+    .connected(async ({ globals, kafka }, topic: string | undefined) => {
+      await noticeLimitedView(kafka)
+      await using core = kafka.core()
+      const rows = await readSubscriptions(core, topic)
+      // A misspelled topic is an error. A deleted one may still have subscriptions.
+      if (topic !== undefined && rows.length === 0) await core.metadata.topic(topic)
+      printRows(globals, rows, [
+        { title: 'SUBSCRIPTION', cell: row => row.queue },
+        { title: 'LAG', cell: row => (row.isFull ? `${row.lag} (full)` : row.lag) },
+        { title: 'MISSED', cell: row => row.missed },
+        { title: 'DEAD', cell: row => row.deadLetters },
+        { title: 'WORKERS', cell: row => row.workers },
+      ])
+      for (const { queue, error } of rows) if (error) printStatus(`klamm: ${queue}: ${error}`)
+    })
 }
 
 function describe(): Command {
-  return new Command('describe')
+  return new AdminCommand('describe')
     .alias('info')
     .description('show the state of a subscription, and its offset and lag in each partition')
     .addArgument(subscriptionArgument())
-    .action(({ topic, name }: Named, _options: object, command: Command) =>
-      withCore(command, async (core, globals) => {
-        const info = await describeSubscription(core, topic, name)
-        if (!isHumanReadable(globals)) return printJson(info)
-        const { missed, missedAt } = info
-        printFields(globals, {
-          topic: info.partitions.length > 0 ? topic : `${topic} (does not exist)`,
-          queue: info.queue,
-          events: info.events ?? 'all',
-          lag: `${info.lag} (${info.unread} unread, ${info.lag - info.unread} unfinished)`,
-          ...(info.isFull && { full: 'it reads no further event until some of its jobs finish' }),
-          missed: missedAt ? `${missed}, last noticed at ${timeText(missedAt)}` : missed,
-          ...(info.passedOver && { 'passed over': info.passedOver.count }),
-          ...(info.heldKeys && { 'keys held by dead letters': info.heldKeys }),
-          'dead letters': info.deadLetters,
-          workers: info.workers,
-        })
-        write('')
-        printRows(globals, info.partitions, [
-          { title: 'PARTITION', cell: row => row.partition },
-          { title: 'OFFSET', cell: row => row.offset },
-          { title: 'END', cell: row => row.end },
-          { title: 'LAG', cell: row => row.lag },
-        ])
-      }),
-    )
+    .connected(async ({ globals, kafka }, { topic, name }: Named) => {
+      await using core = kafka.core()
+      const info = await describeSubscription(core, topic, name)
+      if (!isHumanReadable(globals)) return printJson(info)
+      const { missed, missedAt } = info
+      printFields(globals, {
+        topic: info.partitions.length > 0 ? topic : `${topic} (does not exist)`,
+        queue: info.queue,
+        events: info.events ?? 'all',
+        lag: `${info.lag} (${info.unread} unread, ${info.lag - info.unread} unfinished)`,
+        ...(info.isFull && { full: 'it reads no further event until some of its jobs finish' }),
+        missed: missedAt ? `${missed}, last noticed at ${timeText(missedAt)}` : missed,
+        ...(info.passedOver && { 'passed over': info.passedOver.count }),
+        ...(info.heldKeys && { 'keys held by dead letters': info.heldKeys }),
+        'dead letters': info.deadLetters,
+        workers: info.workers,
+      })
+      write('')
+      printRows(globals, info.partitions, [
+        { title: 'PARTITION', cell: row => row.partition },
+        { title: 'OFFSET', cell: row => row.offset },
+        { title: 'END', cell: row => row.end },
+        { title: 'LAG', cell: row => row.lag },
+      ])
+    })
 }
 
 interface ReplayOptions {
@@ -123,7 +110,7 @@ interface ReplayOptions {
   readonly yes?: true
 }
 
-function replay(nowMs: () => number): Command {
+function replay(): Command {
   return new Command('replay')
     .description('handle the events from a time again, or skip to it; workers may keep running')
     .addArgument(subscriptionArgument())
@@ -131,14 +118,15 @@ function replay(nowMs: () => number): Command {
     .option('--dry-run', 'print the new offsets without changing anything')
     .option('--yes', 'confirm that events run again or are skipped')
     .action(({ topic, name }: Named, { from, dryRun, yes }: ReplayOptions, command: Command) => {
-      const at = parseOffsetSpec(from, nowMs())
+      const at = parseOffsetSpec(from, nodeClock.wallMs())
       const start = at === 'earliest' ? 'start' : at === 'latest' ? 'end' : at
       if (!dryRun && !yes) {
         throw new InvalidArgumentError(
           "required option '--yes' not specified; --dry-run shows the effect",
         )
       }
-      return withCore(command, async (core, globals) => {
+      return withAdmin(command, async (_admin, globals, kafka) => {
+        await using core = kafka.core()
         const { partitions } = await describeSubscription(core, topic, name)
         const { offsets } = await subscriptionPositionAt(core, topic, start)
         const rows = partitions.map(({ partition, offset: previous }) => {
@@ -171,7 +159,8 @@ function passedOver(): Command {
       const { deliver, drop, yes } = options
       if (drop && !yes) throw new InvalidArgumentError("required option '--yes' not specified")
       const events = names.length > 0 ? names : undefined
-      return withCore(command, async (core, globals) => {
+      return withAdmin(command, async (_admin, globals, kafka) => {
+        await using core = kafka.core()
         const action = drop ? 'drop' : 'deliver'
         const count =
           (deliver || drop) && (await settlePassedOver(core, topic, name, { action, events }))
@@ -191,15 +180,14 @@ function passedOver(): Command {
 }
 
 function remove(): Command {
-  return new Command('delete')
+  return new AdminCommand('delete')
     .alias('rm')
     .description('delete a subscription that has no workers, with its jobs and dead letters')
     .addArgument(subscriptionArgument())
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
-    .action(({ topic, name }: Named, _options: object, command: Command) =>
-      withCore(command, async core => {
-        await deleteSubscription(core, topic, name)
-        printStatus(`${topic}:${name} is deleted; the topic keeps its events`)
-      }),
-    )
+    .connected(async ({ kafka }, { topic, name }: Named) => {
+      await using core = kafka.core()
+      await deleteSubscription(core, topic, name)
+      printStatus(`${topic}:${name} is deleted; the topic keeps itsevents`)
+    })
 }

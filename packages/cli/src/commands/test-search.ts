@@ -2,7 +2,7 @@
 
 import type { FindBugsOptions } from '@klamm/testing/find-bugs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { positive } from '../arguments.ts'
+import { positive, repeated } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
 import { printStatus, write } from '../output.ts'
 
@@ -18,9 +18,7 @@ interface SearchFlags extends Omit<FindBugsOptions, 'command' | 'act' | 'check'>
 
 export function searchFlags(): Option[] {
   const list = (flags: string, text: string): Option =>
-    new Option(flags, `${text}; may be repeated`).argParser(
-      (value, before: readonly string[] = []) => [...before, value],
-    )
+    new Option(flags, `${text}; may be repeated`).argParser(repeated)
   const number = (flags: string, text: string): Option =>
     new Option(flags, text).argParser(value => (value === '0' ? 0 : positive(value)))
   return [

@@ -6,6 +6,7 @@ import { parseNameValue, positive } from '../arguments.ts'
 import { ChildCommand } from '../child-command.ts'
 import { parseConfigFile } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
+import { logLevelOption } from '../options.ts'
 import { isSearch, searchFlags, searchService } from './test-search.ts'
 
 interface TestOptions
@@ -40,11 +41,7 @@ export function testCommand(): Command {
     .option('--schema-registry', 'serve a schema registry, and set SCHEMA_REGISTRY_URL')
     .option('--oauth', 'make clients authenticate with tokens from POST /v1/oauth-tokens')
     .option('--seed <file>', 'a JSON file with topics and their records, as for POST /v1/seed')
-    .addOption(
-      new Option('--log-level <level>', 'the minimum level logged to standard error')
-        .choices(['debug', 'info', 'warn', 'error', 'silent'])
-        .default('error'),
-    )
+    .addOption(logLevelOption('error', 'error'))
   for (const flag of searchFlags()) command.addOption(flag)
   return command.action(test)
 }

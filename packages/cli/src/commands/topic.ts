@@ -1,14 +1,16 @@
 // klamm topic: lists, creates, describes, alters and deletes topics.
 
+import { nodeClock } from '@klamm/base/node'
 import type { Admin, TopicDescription, TopicPartition } from '@klamm/client'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { integerList, nonNegativeInteger, parseNameValue, parseOffsetSpec } from '../arguments.ts'
-import { noticeIgnoredConfigs } from '../ignored-configs.ts'
 import { checkTopics, inspecting, noticeLimitedView } from '../inspect.ts'
 import { withAdmin } from '../options.ts'
 import { type Column, counted, printOutcomes, printRows, printStatus } from '../output.ts'
+import { noticeIgnoredConfigs, setConfigs } from '../set-configs.ts'
+import { AdminCommand } from './admin-command.ts'
 
-export function topicCommand(nowMs: () => number): Command {
+export function topicCommand(): Command {
   return new Command('topic')
     .description('list, create, describe, alter and delete topics')
     .addCommand(list())
@@ -16,7 +18,7 @@ export function topicCommand(nowMs: () => number): Command {
     .addCommand(describe())
     .addCommand(alter())
     .addCommand(remove())
-    .addCommand(trim(nowMs))
+    .addCommand(trim())
     .addCommand(partitions())
 }
 
@@ -36,7 +38,7 @@ const columns: readonly Column<TopicDescription & { readonly queue: string | und
 ]
 
 function list(): Command {
-  return new Command('ls')
+  return new AdminCommand('ls')
     .alias('list')
     .description('list all topics')
     .option('--internal', 'include internal topics')
@@ -44,22 +46,24 @@ function list(): Command {
       new Option('--exclude-internal', 'omit internal topics (the default)').conflicts('internal'),
     )
     .option('--exclude-queues', 'omit the topics of job queues')
-    .action(
-      (options: { readonly internal?: true; readonly excludeQueues?: true }, command: Command) =>
-        withAdmin(command, async (admin, globals, kafka) => {
-          const found: TopicDescription[] = []
-          const includeInternal = options.internal === true
-          for await (const topic of admin.topics({ includeInternal })) found.push(topic)
-          const listed = found.map(({ topic, topicId }) => ({ name: topic, topicId }))
-          const queues = await inspecting(kafka, ({ QueueTopics }) =>
-            new QueueTopics(admin).among(listed),
-          )
-          const rows = found
-            .map(each => ({ ...each, queue: queues.get(each.topic) }))
-            .filter(({ queue }) => !options.excludeQueues || queue === undefined)
-          printRows(globals, rows, columns)
-          await noticeLimitedView(kafka)
-        }),
+    .connected(
+      async (
+        { admin, globals, kafka },
+        options: { readonly internal?: true; readonly excludeQueues?: true },
+      ) => {
+        const found: TopicDescription[] = []
+        const includeInternal = options.internal === true
+        for await (const topic of admin.topics({ includeInternal })) found.push(topic)
+        const listed = found.map(({ topic, topicId }) => ({ name: topic, topicId }))
+        const queues = await inspecting(kafka, ({ QueueTopics }) =>
+          new QueueTopics(admin).among(listed),
+        )
+        const rows = found
+          .map(each => ({ ...each, queue: queues.get(each.topic) }))
+          .filter(({ queue }) => !options.excludeQueues || queue === undefined)
+        printRows(globals, rows, columns)
+        await noticeLimitedView(kafka)
+      },
     )
 }
 
@@ -71,7 +75,7 @@ interface CreateOptions {
 }
 
 function create(): Command {
-  return new Command('create')
+  return new AdminCommand('create')
     .description('create topics')
     .argument('<topics...>')
     .option(
@@ -90,54 +94,50 @@ function create(): Command {
       parseNameValue,
     )
     .option('--if-not-exists', 'do not fail if a topic already exists')
-    .action((names: string[], options: CreateOptions, command: Command) =>
-      withAdmin(command, async (admin, _globals, kafka) => {
-        await checkTopics(kafka, names, { change: 'create' })
-        const { partitions: numPartitions, replicas: replicationFactor, config } = options
-        const topics = names.map(topic => ({
-          topic,
-          ...(numPartitions === undefined ? {} : { numPartitions }),
-          ...(replicationFactor === undefined ? {} : { replicationFactor }),
-          ...(config === undefined ? {} : { configs: config }),
-        }))
-        const request = { topics, ifNotExists: options.ifNotExists === true }
-        printOutcomes(
-          await admin.createTopics(request, { failures: 'return' }),
-          request.ifNotExists ? 'exists' : 'is created',
-        )
-        await noticeIgnoredConfigs(admin, { type: 'topic', name: names[0] ?? '' }, config)
-      }),
-    )
+    .connected(async ({ admin, kafka }, names: string[], options: CreateOptions) => {
+      await checkTopics(kafka, names, { change: 'create' })
+      const { partitions: numPartitions, replicas: replicationFactor, config } = options
+      const topics = names.map(topic => ({
+        topic,
+        ...(numPartitions === undefined ? {} : { numPartitions }),
+        ...(replicationFactor === undefined ? {} : { replicationFactor }),
+        ...(config === undefined ? {} : { configs: config }),
+      }))
+      const request = { topics, ifNotExists: options.ifNotExists === true }
+      printOutcomes(
+        await admin.createTopics(request, { failures: 'return' }),
+        request.ifNotExists ? 'exists' : 'is created',
+      )
+      await noticeIgnoredConfigs(admin, { type: 'topic', name: names[0] ?? '' }, config)
+    })
 }
 
 function describe(): Command {
-  return new Command('describe')
+  return new AdminCommand('describe')
     .alias('info')
     .description('show the leader, replicas, ISR and offsets of each partition')
     .argument('<topics...>')
-    .action((names: string[], _options: object, command: Command) =>
-      withAdmin(command, async (admin, globals) => {
-        const rows = (await admin.describeTopics(names)).flatMap(({ topic, partitions: all }) =>
-          all.map(({ leaderId, replicas, isr }, partition) => {
-            return { topic, partition, leaderId, replicas, isr }
-          }),
-        )
-        const [lows, highs] = await Promise.all([
-          offsetsOf(admin, rows, 'earliest'),
-          offsetsOf(admin, rows, 'latest'),
-        ])
-        const found = rows.map((row, i) => ({ ...row, low: lows[i], high: highs[i] }))
-        printRows(globals, found, [
-          { title: 'TOPIC', cell: row => row.topic },
-          { title: 'PARTITION', cell: row => row.partition },
-          { title: 'LEADER', cell: row => (row.leaderId < 0 ? 'none' : row.leaderId) },
-          { title: 'REPLICAS', cell: row => row.replicas.join(',') },
-          { title: 'IN SYNC', cell: row => row.isr.join(',') },
-          { title: 'START', cell: row => row.low },
-          { title: 'END', cell: row => row.high },
-        ])
-      }),
-    )
+    .connected(async ({ admin, globals }, names: string[]) => {
+      const rows = (await admin.describeTopics(names)).flatMap(({ topic, partitions: all }) =>
+        all.map(({ leaderId, replicas, isr }, partition) => {
+          return { topic, partition, leaderId, replicas, isr }
+        }),
+      )
+      const [lows, highs] = await Promise.all([
+        offsetsOf(admin, rows, 'earliest'),
+        offsetsOf(admin, rows, 'latest'),
+      ])
+      const found = rows.map((row, i) => ({ ...row, low: lows[i], high: highs[i] }))
+      printRows(globals, found, [
+        { title: 'TOPIC', cell: row => row.topic },
+        { title: 'PARTITION', cell: row => row.partition },
+        { title: 'LEADER', cell: row => (row.leaderId < 0 ? 'none' : row.leaderId) },
+        { title: 'REPLICAS', cell: row => row.replicas.join(',') },
+        { title: 'IN SYNC', cell: row => row.isr.join(',') },
+        { title: 'START', cell: row => row.low },
+        { title: 'END', cell: row => row.high },
+      ])
+    })
 }
 
 interface LedPartition extends TopicPartition {
@@ -175,33 +175,27 @@ function alter(): Command {
         const change = count === undefined ? undefined : 'partitions'
         await checkTopics(kafka, [name], { change, configs: Object.keys(config ?? {}) })
         if (count !== undefined) await addPartitions(admin, name, count)
-        if (config === undefined) return
-        const configs = Object.fromEntries(
-          Object.entries(config).map(([key, value]) => [key, value === '' ? null : value]),
-        )
-        await admin.alterConfigs({ resources: [{ type: 'topic', name, configs }] })
-        printStatus(`updated the configs of topic ${name}`)
-        await noticeIgnoredConfigs(admin, { type: 'topic', name }, config)
+        if (config !== undefined) await setConfigs(admin, { type: 'topic', name }, config)
       })
     })
 }
 
 function remove(): Command {
-  return new Command('delete')
+  return new AdminCommand('delete')
     .alias('rm')
     .description('delete topics and all their records')
     .argument('<topics...>')
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
     .option('--if-exists', 'do not fail if a topic does not exist')
-    .action((topics: string[], { ifExists }: { readonly ifExists?: true }, command: Command) =>
-      withAdmin(command, async (admin, _globals, kafka) => {
+    .connected(
+      async ({ admin, kafka }, topics: string[], { ifExists }: { readonly ifExists?: true }) => {
         await checkTopics(kafka, topics, { change: 'delete' })
         const outcomes = await admin.deleteTopics({ topics }, { failures: 'return' })
         printOutcomes(
           outcomes.filter(({ error }) => !ifExists || error?.code !== 'UNKNOWN_TOPIC_OR_PARTITION'),
           'is deleted',
         )
-      }),
+      },
     )
 }
 
@@ -210,8 +204,8 @@ interface TrimOptions {
   readonly partitions?: readonly number[]
 }
 
-function trim(nowMs: () => number): Command {
-  return new Command('trim')
+function trim(): Command {
+  return new AdminCommand('trim')
     .description('delete the oldest records of a topic')
     .argument('<topic>')
     .option('-p, --partitions <list>', 'comma-separated partitions; all by default', integerList)
@@ -220,9 +214,13 @@ function trim(nowMs: () => number): Command {
       'delete records before this point: end, a time such as 2026-01-31T12:00, or an age like 15m',
     )
     .requiredOption('--yes', 'confirm the deletion, which cannot be undone')
-    .action((topic: string, { before, partitions: some }: TrimOptions, command: Command) =>
-      withAdmin(command, async (admin, globals, kafka) => {
-        const limit = parseOffsetSpec(before, nowMs())
+    .connected(
+      async (
+        { admin, globals, kafka },
+        topic: string,
+        { before, partitions: some }: TrimOptions,
+      ) => {
+        const limit = parseOffsetSpec(before, nodeClock.wallMs())
         if (limit === 'earliest') {
           throw new InvalidArgumentError(`--before must be 'end' or a time, got '${before}'`)
         }
@@ -243,21 +241,19 @@ function trim(nowMs: () => number): Command {
           { title: 'PARTITION', cell: ({ partition }) => partition },
           { title: 'START', cell: ({ lowWatermark }) => lowWatermark },
         ])
-      }),
+      },
     )
 }
 
 function partitions(): Command {
-  return new Command('partitions')
+  return new AdminCommand('partitions')
     .description('add partitions to a topic; this changes the partition that a key maps to')
     .argument('<topic>')
     .argument('<count>', 'the new number of partitions', nonNegativeInteger)
-    .action((topic: string, count: number, _options: object, command: Command) =>
-      withAdmin(command, async (admin, _globals, kafka) => {
-        await checkTopics(kafka, [topic], { change: 'partitions' })
-        await addPartitions(admin, topic, count)
-      }),
-    )
+    .connected(async ({ admin, kafka }, topic: string, count: number) => {
+      await checkTopics(kafka, [topic], { change: 'partitions' })
+      await addPartitions(admin, topic, count)
+    })
 }
 
 async function addPartitions(admin: Admin, topic: string, count: number): Promise<void> {

@@ -7,6 +7,7 @@ import { nonNegativeInteger } from '../arguments.ts'
 import { noticeLimitedView } from '../inspect.ts'
 import { withAdmin } from '../options.ts'
 import { isHumanReadable, printFields, printJson, printRows, printStatus } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
 export function txnCommand(): Command {
   return new Command('txn')
@@ -61,27 +62,25 @@ function list(): Command {
 }
 
 function describe(): Command {
-  return new Command('describe')
+  return new AdminCommand('describe')
     .alias('info')
     .description('show the producer, state and partitions of a transactional id')
     .argument('<transactional-id>')
-    .action((id: string, _options: object, command: Command) =>
-      withAdmin(command, async (admin, globals) => {
-        for (const found of await admin.describeTransactions([id])) {
-          if (!isHumanReadable(globals)) return printJson(found)
-          printFields(globals, {
-            'transactional id': found.transactionalId,
-            state: found.state,
-            'producer id': found.producerId,
-            'producer epoch': found.producerEpoch,
-            coordinator: found.coordinatorId,
-            started: timeText(found.startTimeMs),
-            timeout: `${found.timeoutMs} ms`,
-            partitions: found.partitions.map(({ topic, partition }) => `${topic}-${partition}`),
-          })
-        }
-      }),
-    )
+    .connected(async ({ admin, globals }, id: string) => {
+      for (const found of await admin.describeTransactions([id])) {
+        if (!isHumanReadable(globals)) return printJson(found)
+        printFields(globals, {
+          'transactional id': found.transactionalId,
+          state: found.state,
+          'producer id': found.producerId,
+          'producer epoch': found.producerEpoch,
+          coordinator: found.coordinatorId,
+          started: timeText(found.startTimeMs),
+          timeout: `${found.timeoutMs} ms`,
+          partitions: found.partitions.map(({ topic, partition }) => `${topic}-${partition}`),
+        })
+      }
+    })
 }
 
 interface AbortOptions {
@@ -108,7 +107,7 @@ function abort(): Command {
       'the first offset of the hanging transaction, as shown by `txn ls --hanging`',
       nonNegativeInteger,
     )
-    .addOption(new Option('--yes', 'confirm the abort').makeOptionMandatory())
+    .requiredOption('--yes', 'confirm the abort')
     .action((id: string | undefined, options: AbortOptions, command: Command) => {
       const { topic, partition, startOffset } = options
       if (id !== undefined && (topic ?? partition ?? startOffset) === undefined) {

@@ -10,6 +10,7 @@ import type { ControlAccess } from '@klamm/testing'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, parseNameValue } from '../arguments.ts'
 import { warn } from '../config-file.ts'
+import { logLevelOption } from '../options.ts'
 import { write } from '../output.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { parseUsersFile, type User } from '../users-file.ts'
@@ -55,11 +56,7 @@ export function upCommand(): Command {
         .choices(['fsync', 'os', 'memory'])
         .default('fsync'),
     )
-    .addOption(
-      new Option('--log-level <level>', 'the minimum level logged to standard output')
-        .choices(['debug', 'info', 'warn', 'error', 'silent'])
-        .default('warn'),
-    )
+    .addOption(logLevelOption('output', 'warn'))
     .option(
       '--metrics-port <port>',
       'port of the metrics and health endpoints; 9404 by default, if it is free',

@@ -8,9 +8,8 @@ import { decodeText } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import { Command } from 'commander'
 import { warn } from '../config-file.ts'
-import { Exit } from '../exit-codes.ts'
-import { withAdmin } from '../options.ts'
-import { printRows, printStatus } from '../output.ts'
+import { exitWith, printRows, printStatus } from '../output.ts'
+import { AdminCommand } from './admin-command.ts'
 
 /**
  * The highest iteration count that Kafka accepts. More iterations make it slower to brute-force
@@ -30,61 +29,48 @@ export function userCommand(): Command {
 }
 
 function list(): Command {
-  return new Command('ls').description('list users').action((_options: object, command: Command) =>
-    withAdmin(command, async (admin, globals) => {
-      printRows(globals, await admin.describeScramUsers(), [
-        { title: 'USER', cell: ({ user }) => user },
-        {
-          title: 'MECHANISMS',
-          cell: ({ credentials }) => credentials.map(({ mechanism }) => mechanism).join(', '),
-        },
-      ])
-    }),
-  )
+  return new AdminCommand('ls').description('list users').connected(async ({ admin, globals }) => {
+    printRows(globals, await admin.describeScramUsers(), [
+      { title: 'USER', cell: ({ user }) => user },
+      {
+        title: 'MECHANISMS',
+        cell: ({ credentials }) => credentials.map(({ mechanism }) => mechanism).join(', '),
+      },
+    ])
+  })
 }
 
 function create(): Command {
-  return new Command('create')
+  return new AdminCommand('create')
     .description('create a user; prompts for the password or reads it from standard input')
     .argument('<name>')
-    .action((user: string, _options: object, command: Command) =>
-      withAdmin(command, async admin => {
-        if (await exists(admin, user)) throw new ConfigError(`user ${user} already exists`)
-        await setPassword(admin, user, await newPassword(user))
-        printStatus(`created user ${user}`)
-      }),
-    )
+    .connected(async ({ admin }, user: string) => {
+      if (await exists(admin, user)) throw new ConfigError(`user ${user} already exists`)
+      await setPassword(admin, user, await newPassword(user))
+      printStatus(`created user ${user}`)
+    })
 }
 
 function change(): Command {
-  return new Command('password')
+  return new AdminCommand('password')
     .description('change a password; prompts for it or reads it from standard input')
     .argument('<name>')
-    .action((user: string, _options: object, command: Command) =>
-      withAdmin(command, async admin => {
-        if (!(await exists(admin, user))) throw noUser(user)
-        await setPassword(admin, user, await newPassword(user))
-        printStatus(`changed the password of user ${user}`)
-      }),
-    )
+    .connected(async ({ admin }, user: string) => {
+      if (!(await exists(admin, user))) throw exitWith('notFound', `there is no user ${user}`)
+      await setPassword(admin, user, await newPassword(user))
+      printStatus(`changed the password of user ${user}`)
+    })
 }
 
 function remove(): Command {
-  return new Command('delete')
+  return new AdminCommand('delete')
     .description('delete a user')
     .argument('<name>')
-    .action((user: string, _options: object, command: Command) =>
-      withAdmin(command, async admin => {
-        if (!(await exists(admin, user))) throw noUser(user)
-        await admin.alterScramUsers([{ user, password: null }])
-        printStatus(`deleted user ${user}`)
-      }),
-    )
-}
-
-function noUser(user: string): Exit {
-  printStatus(`there is no user ${user}`)
-  return new Exit('notFound')
+    .connected(async ({ admin }, user: string) => {
+      if (!(await exists(admin, user))) throw exitWith('notFound', `there is no user ${user}`)
+      await admin.alterScramUsers([{ user, password: null }])
+      printStatus(`deleted user ${user}`)
+    })
 }
 
 async function exists(admin: Admin, user: string): Promise<boolean> {

@@ -4,9 +4,8 @@ import { ConfigError } from '@klamm/base/env'
 import type { RecordEncoder, SchemaChoice } from '@klamm/client/internal/schema-registry'
 import type { SchemaRegistry } from '@klamm/client/schema-registry'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
-import { printStatus } from '../output.ts'
+import { exitWith, printStatus } from '../output.ts'
 
 export interface RegistryOption {
   readonly schemaRegistry?: string
@@ -77,10 +76,7 @@ export async function withRegistry<T>(
   } catch (error) {
     if (!(error instanceof SchemaRegistryError)) throw error
     const { message, status, errorCode } = error
-    if (status === 404 && errorCode !== undefined) {
-      printStatus(`klamm: ${message}`)
-      throw new Exit('notFound')
-    }
+    if (status === 404 && errorCode !== undefined) throw exitWith('notFound', `klamm: ${message}`)
     const isDefault = url === defaultUrl && message.includes(defaultUrl) && status === undefined
     const start = 'start one with `klamm up --schema-registry-port 8081`, or set --schema-registry'
     const login = 'put user:password@ in the URL, preferably in its environment variable'

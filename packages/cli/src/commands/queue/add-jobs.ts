@@ -6,12 +6,13 @@ import { Buffer, isUtf8 } from 'node:buffer'
 import { fstatSync } from 'node:fs'
 import { ConfigError } from '@klamm/base/env'
 import { LineTooLongError, linesOf } from '@klamm/base/node'
-import { type AddedJob, type Admin, type JobOptions, type Kafka, KafkaError } from '@klamm/client'
+import { type AddedJob, type JobOptions, KafkaError } from '@klamm/client'
 import { InvalidArgumentError } from 'commander'
 import { Exit, exitOf } from '../../exit-codes.ts'
 import type { GlobalOptions } from '../../options.ts'
 import { counted, isHumanReadable, oneLine, printStatus, writeFormatted } from '../../output.ts'
 import { maxMessageBytesOf, sizeLimits } from '../../produce/target-topic.ts'
+import type { Connection } from '../admin-command.ts'
 import { exportedJob, type JobToAdd } from './exported-job.ts'
 import { openQueue, type RawQueue } from './open-queue.ts'
 
@@ -30,12 +31,6 @@ export interface AddOptions {
   readonly header?: Readonly<Record<string, string>>
   readonly text?: true
   readonly create?: true
-}
-
-interface Connection {
-  readonly admin: Admin
-  readonly globals: GlobalOptions
-  readonly kafka: Kafka
 }
 
 /**

@@ -15,7 +15,7 @@ import {
 import { type JobAction, jobStates } from '@klamm/protocol/jobs'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { positive } from '../../arguments.ts'
-import { Exit } from '../../exit-codes.ts'
+import { Exit, sigintExitCode } from '../../exit-codes.ts'
 import type { GlobalOptions } from '../../options.ts'
 import {
   counted,
@@ -25,11 +25,11 @@ import {
   printRows,
   printStatus,
 } from '../../output.ts'
-import { barOf, sigintExitCode } from '../../progress.ts'
+import { barOf } from '../../progress.ts'
 import { stopSignal } from '../../stop-signal.ts'
 import { type FilterOptions, filterIn, filterText, withFilters } from './filters.ts'
 import { literalParts } from './literal-search.ts'
-import { type RawQueue, warnOfOrder, withQueue } from './open-queue.ts'
+import { QueueCommand, type RawQueue, warnOfOrder, withQueue } from './open-queue.ts'
 import { timeText } from './queue-output.ts'
 
 export interface BulkOptions extends FilterOptions {
@@ -233,17 +233,15 @@ function everyFewSeconds(): () => boolean {
 }
 
 export function errorsCommand(): Command {
-  const command = new Command('errors')
-    .description('group the dead jobs by their error, apart from its ids, amounts and addresses')
-    .argument('<queue>')
+  const command = new QueueCommand('errors').description(
+    'group the dead jobs by their error, apart from its ids, amounts and addresses',
+  )
   return withFilters(command)
     .option('-n, --count <number>', 'the maximum number of errors to show', positive, 20)
-    .action((_name: string, options: FilterOptions & { count: number }) =>
-      withQueue(command, async (queue, globals) => {
-        const selection = { ...filterIn(options), states: ['dead'] } as const
-        printErrors(globals, await countFirst(queue, selection, true), options.count)
-      }),
-    )
+    .opened(async ({ queue, globals }, options: FilterOptions & { count: number }) => {
+      const selection = { ...filterIn(options), states: ['dead'] } as const
+      printErrors(globals, await countFirst(queue, selection, true), options.count)
+    })
 }
 
 function printErrors(globals: GlobalOptions, { total, errors }: JobCount, limit: number): void {
@@ -265,30 +263,27 @@ function printErrors(globals: GlobalOptions, { total, errors }: JobCount, limit:
 }
 
 export function exportCommand(): Command {
-  const command = new Command('export')
+  const command = new QueueCommand('export')
     .description('print jobs as JSON lines, oldest first, with their payloads and errors')
-    .argument('<queue>')
     .addOption(new Option('-s, --state <state>', 'which jobs').choices(jobStates).default('dead'))
-  return withFilters(command).action(
-    (_name: string, options: FilterOptions & { state: JobState }) =>
-      withQueue(command, async queue => {
-        const { state } = options
-        const { total, snapshot } = await countFirst(queue, {
-          ...filterIn(options),
-          states: [state],
-        })
-        let done = 0
-        const isComplete = await untilStopped('exported', async moved => {
-          for await (const lines of exportJobs(queue, { ...filterIn(options), state, snapshot })) {
-            done += lines.length
-            if (!process.stdout.write(printable(lines.join(''))))
-              await once(process.stdout, 'drain')
-            if (!moved(Math.min(done, total), Math.max(1, total))) return false
-          }
-          return true
-        })
-        printStatus(`exported ${done} of ${counted(total, 'job')}`)
-        if (!isComplete) throw new Exit(sigintExitCode)
-      }),
+  return withFilters(command).opened(
+    async ({ queue }, options: FilterOptions & { state: JobState }) => {
+      const { state } = options
+      const { total, snapshot } = await countFirst(queue, {
+        ...filterIn(options),
+        states: [state],
+      })
+      let done = 0
+      const isComplete = await untilStopped('exported', async moved => {
+        for await (const lines of exportJobs(queue, { ...filterIn(options), state, snapshot })) {
+          done += lines.length
+          if (!process.stdout.write(printable(lines.join('')))) await once(process.stdout, 'drain')
+          if (!moved(Math.min(done, total), Math.max(1, total))) return false
+        }
+        return true
+      })
+      printStatus(`exported ${done} of ${counted(total, 'job')}`)
+      if (!isComplete) throw new Exit(sigintExitCode)
+    },
   )
 }

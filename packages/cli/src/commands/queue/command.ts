@@ -7,6 +7,7 @@ import { Exit } from '../../exit-codes.ts'
 import { noticeLimitedView } from '../../inspect.ts'
 import { withAdmin } from '../../options.ts'
 import { counted, isHumanReadable, printJson, printStatus } from '../../output.ts'
+import { AdminCommand } from '../admin-command.ts'
 import { type AddOptions, addJobs, futureTime } from './add-jobs.ts'
 import {
   type BulkOptions,
@@ -21,17 +22,17 @@ import {
 import { tenantOption } from './filters.ts'
 import { grantCommand } from './grant.ts'
 import { priority } from './job-arguments.ts'
-import { isBullmq, openQueue, withQueue } from './open-queue.ts'
+import { isBullmq, QueueCommand, withQueue } from './open-queue.ts'
 import { type JobState, printJobs, printQueue, printQueues, printStacks } from './queue-output.ts'
 import { schedulerCommand, schedulersCommand } from './scheduler-commands.ts'
 import { alterCommand, settingsCommand } from './settings-commands.ts'
 import { storeCommands } from './store-commands.ts'
 
-export function queueCommand(nowMs: () => number): Command {
+export function queueCommand(): Command {
   const queue = new Command('queue')
     .description('list, describe, pause, alter and delete job queues; add, find and change jobs')
-    .addCommand(list(nowMs))
-    .addCommand(describe(nowMs))
+    .addCommand(list())
+    .addCommand(describe())
     .addCommand(add())
     .addCommand(peek())
     .addCommand(errorsCommand())
@@ -50,35 +51,26 @@ export function queueCommand(nowMs: () => number): Command {
   return queue
 }
 
-function list(nowMs: () => number): Command {
-  return new Command('ls')
+function list(): Command {
+  return new AdminCommand('ls')
     .alias('list')
     .description('list all queues with their job counts')
-    .action((_options: object, command: Command) =>
-      withAdmin(command, async (_admin, globals, kafka) => {
-        await printQueues(globals, kafka, nowMs)
-        await noticeLimitedView(kafka)
-      }),
-    )
+    .connected(async ({ globals, kafka }) => {
+      await printQueues(globals, kafka)
+      await noticeLimitedView(kafka)
+    })
 }
 
-function describe(nowMs: () => number): Command {
-  return new Command('describe')
+function describe(): Command {
+  return new QueueCommand('describe')
     .alias('info')
     .description('show the job counts, workers and settings of a queue')
-    .argument('<queue>')
-    .action((name: string, _options: object, command: Command) =>
-      withAdmin(command, async (_admin, globals, kafka) => {
-        await using queue = await openQueue(kafka, name)
-        await printQueue(globals, kafka, queue, nowMs)
-      }),
-    )
+    .opened(({ queue, globals, kafka }) => printQueue(globals, kafka, queue))
 }
 
 function add(): Command {
-  return new Command('add')
+  return new QueueCommand('add')
     .description('add one job, or one for each line of standard input, and print the job ids')
-    .argument('<queue>')
     .argument(
       '[data]',
       'the payload as JSON; if omitted, each line of standard input is a payload or an exported job',
@@ -128,9 +120,8 @@ function add(): Command {
 }
 
 function peek(): Command {
-  return new Command('peek')
+  return new QueueCommand('peek')
     .description('show jobs without running or changing them')
-    .argument('<queue>')
     .addOption(
       new Option(
         '-s, --state <state>',
@@ -144,37 +135,28 @@ function peek(): Command {
       '--stack',
       'with --state dead: show each error in full, with its stack trace and causes',
     )
-    .action(
-      (
-        name: string,
-        options: { state: JobState; count: number; stack?: true },
-        command: Command,
-      ) => {
-        if (options.stack && options.state !== 'dead') {
-          throw new InvalidArgumentError('--stack must be combined with --state dead')
-        }
-        return withAdmin(command, async (_admin, globals, kafka) => {
-          await using queue = await openQueue(kafka, name)
-          if (options.stack && isHumanReadable(globals)) await printStacks(queue, options.count)
-          else await printJobs(globals, queue, options.state, options.count)
-        })
-      },
-    )
+    .action((_name, options: { state: JobState; count: number; stack?: true }, command) => {
+      if (options.stack && options.state !== 'dead') {
+        throw new InvalidArgumentError('--stack must be combined with --state dead')
+      }
+      return withQueue(command, async (queue, globals) => {
+        if (options.stack && isHumanReadable(globals)) await printStacks(queue, options.count)
+        else await printJobs(globals, queue, options.state, options.count)
+      })
+    })
 }
 
 function redrive(): Command {
-  const command = new Command('redrive')
+  const command = new QueueCommand('redrive')
     .description('move dead letters back into the queue and reset their attempt count')
-    .argument('<queue>')
     .argument('[ids...]', 'job ids, as shown by `klamm queue peek --state dead`')
     .option('--all', 'redrive all dead letters')
   return withBulkOptions(command).action(deadLetterAction('redrive'))
 }
 
 function discard(): Command {
-  const command = new Command('discard')
+  const command = new QueueCommand('discard')
     .description('delete dead letters')
-    .argument('<queue>')
     .argument('[ids...]', 'job ids, as shown by `klamm queue peek --state dead`')
     .option('--all', 'delete all dead letters')
   return withBulkOptions(command).option('--yes', confirmation).action(deadLetterAction('remove'))
@@ -215,9 +197,8 @@ const bullmqCancelTexts = {
 
 function cancel(): Command {
   const states = ['waiting', 'active', 'delayed', 'blocked', 'suspended'] as const
-  const command = new Command('cancel')
+  const command = new QueueCommand('cancel')
     .description('cancel delayed, waiting or running jobs')
-    .argument('<queue>')
     .argument('[ids...]')
     .option('--all', 'all jobs that have not finished; a filter selects among those')
     .option('--children', 'also the jobs that they have invoked, and theirs')
@@ -245,20 +226,16 @@ function cancel(): Command {
 }
 
 function remove(): Command {
-  return new Command('delete')
+  return new QueueCommand('delete', { migrates: true })
     .alias('rm')
     .description(
       'delete a queue with all its jobs, schedulers and dead letters; stop its workers first',
     )
-    .argument('<queue>')
     .requiredOption('--yes', confirmation)
-    .action((name: string, _options: object, command: Command) =>
-      withAdmin(command, async (_admin, _globals, kafka) => {
-        await using queue = await openQueue(kafka, name, { migrates: true })
-        await queue.delete()
-        printStatus(`queue ${name} is deleted`)
-      }),
-    )
+    .opened(async ({ queue }) => {
+      await queue.delete()
+      printStatus(`queue ${queue.name} is deleted`)
+    })
 }
 
 function importFromRedis(): Command {

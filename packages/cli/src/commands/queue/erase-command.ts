@@ -1,10 +1,10 @@
 // `klamm queue erase`: erases tenants, keys or jobs, and waits until no broker's files have them.
 
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { duration } from '../../arguments.ts'
+import { duration, repeated } from '../../arguments.ts'
 import { counted, isHumanReadable, printJson, printStatus } from '../../output.ts'
 import { confirmation } from './bulk.ts'
-import { withQueue } from './open-queue.ts'
+import { QueueCommand, withQueue } from './open-queue.ts'
 
 interface Options {
   readonly group?: string[]
@@ -16,16 +16,13 @@ interface Options {
 
 const shownIds = 10
 
-const collect = (value: string, earlier: string[] = []): string[] => [...earlier, value]
-
 export function eraseCommand(): Command {
   const tenant = new Option('--tenant, --group <tenant>', 'all jobs of this tenant; repeatable')
-  return new Command('erase')
+  return new QueueCommand('erase')
     .description("delete jobs in any state, and wait until no broker's files have their data")
-    .argument('<queue>')
     .argument('[ids...]')
-    .addOption(tenant.argParser(collect))
-    .option('--key <key>', 'all jobs with this key, and its state; repeatable', collect)
+    .addOption(tenant.argParser(repeated))
+    .option('--key <key>', 'all jobs with this key, and its state; repeatable', repeated)
     .option('--wait <duration>', 'fail after this long (default: 1h without progress)', duration)
     .option('--ignore-retention', "delete the records that the queue's topic keeps for consumers")
     .option('--children', 'also erase the jobs that these have invoked or enqueued, in any queue')

@@ -15,10 +15,10 @@ export function tenantOption(description: string): Option {
 }
 
 /** In a listing an empty search matches every job, and the last of a repeated option counts. */
-export function withFilters(
-  command: Command,
+export function withFilters<C extends Command>(
+  command: C,
   { isListing = false, isLiteral = false } = {},
-): Command {
+): C {
   const value = (text: string, before?: string) => filterValue(text, isListing ? undefined : before)
   const tenant = tenantOption('only jobs of this tenant or, in an ordered queue, with this key')
   return command

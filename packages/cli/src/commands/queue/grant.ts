@@ -5,9 +5,9 @@ import type { Acl } from '@klamm/client'
 import { checkQueueName, locateQueue, topicsOf } from '@klamm/client/internal'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { Command, InvalidArgumentError } from 'commander'
-import { withAdmin } from '../../options.ts'
 import { counted, printRows, printStatus } from '../../output.ts'
 import { principalOf } from '../acl.ts'
+import { AdminCommand } from '../admin-command.ts'
 
 type Resource = keyof ReturnType<typeof topicsOf> | 'group'
 type Grant = readonly [readonly Acl['operation'][], readonly Resource[]]
@@ -42,7 +42,7 @@ interface GrantOptions {
 }
 
 export function grantCommand(): Command {
-  return new Command('grant')
+  return new AdminCommand('grant')
     .description('create the ACLs that let a user use one queue, which need not exist yet')
     .argument('<queue>')
     .requiredOption('--user <name>', "the user or principal; '*' for all users")
@@ -52,26 +52,24 @@ export function grantCommand(): Command {
       parseRoles,
     )
     .option('--dry-run', 'list the ACLs, and create none')
-    .action((name: string, options: GrantOptions, command: Command) =>
-      withAdmin(command, async (admin, globals, kafka) => {
-        checkQueueName(name)
-        if (options.user === '') throw new InvalidArgumentError('--user must not be empty')
-        await using core = kafka.core()
-        const acls = aclsOf((await locateQueue(core, name, {})).topics.normal, options)
-        if (!options.dryRun) await admin.createAcls(acls)
-        printRows(globals, acls, [
-          { title: 'OPERATION', cell: ({ operation }) => operation },
-          { title: 'RESOURCE', cell: ({ resourceType }) => resourceType },
-          { title: 'NAME', cell: ({ resourceName }) => resourceName },
-        ])
-        printStatus(`${counted(acls.length, 'ACL')} ${options.dryRun ? 'would be ' : ''}created`)
-        // An ordinary queue may have such a name, and its grant must not open a topic.
-        const topic = parseSubscriptionQueue(name)?.topic
-        if (topic === undefined) return
-        const more = `Read on the topic ${topic} and on the group ${name}`
-        printStatus(`if this is a subscription, the user also needs ${more}; see klamm acl`)
-      }),
-    )
+    .connected(async ({ admin, globals, kafka }, name: string, options: GrantOptions) => {
+      checkQueueName(name)
+      if (options.user === '') throw new InvalidArgumentError('--user must not be empty')
+      await using core = kafka.core()
+      const acls = aclsOf((await locateQueue(core, name, {})).topics.normal, options)
+      if (!options.dryRun) await admin.createAcls(acls)
+      printRows(globals, acls, [
+        { title: 'OPERATION', cell: ({ operation }) => operation },
+        { title: 'RESOURCE', cell: ({ resourceType }) => resourceType },
+        { title: 'NAME', cell: ({ resourceName }) => resourceName },
+      ])
+      printStatus(`${counted(acls.length, 'ACL')} ${options.dryRun ? 'would be ' : ''}created`)
+      // An ordinary queue may have such a name, and its grant must not open a topic.
+      const topic = parseSubscriptionQueue(name)?.topic
+      if (topic === undefined) return
+      const more = `Read on the topic ${topic} and on the group ${name}`
+      printStatus(`if this is a subscription, the user also needs ${more}; see klamm acl`)
+    })
 }
 
 function parseRoles(text: string, before: readonly Role[] = []): Role[] {

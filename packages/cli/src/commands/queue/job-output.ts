@@ -17,7 +17,14 @@ import {
   printStatus,
   write,
 } from '../../output.ts'
-import { backoffText, limiterText, printStack, shortened, timeText } from './queue-output.ts'
+import {
+  backoffText,
+  firstLine,
+  limiterText,
+  printStack,
+  shortened,
+  timeText,
+} from './queue-output.ts'
 
 type RawJob = JobInfo<Buffer, Buffer>
 
@@ -31,8 +38,6 @@ export function payloadText(bytes: Buffer | undefined): string | undefined {
   const [text, encoding] = encoded(bytes ?? null)
   return text === null ? undefined : `${encoding ? 'base64:' : ''}${text}`
 }
-
-const firstLine = (text: string): string => shortened(text.split('\n')[0] ?? '')
 
 /** A job keeps its last error after it has got past the step that failed, or was retried. */
 function currentError({ error, finishedAt, attemptsMade }: RawJob): string | undefined {

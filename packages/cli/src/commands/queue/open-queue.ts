@@ -4,7 +4,8 @@
 import { Buffer } from 'node:buffer'
 import { type Kafka, KafkaError, type Queue, type Serde } from '@klamm/client'
 import { redriveWarning } from '@klamm/client/internal'
-import type { Command } from 'commander'
+import { Command } from 'commander'
+import { positive } from '../../arguments.ts'
 import { type GlobalOptions, withAdmin } from '../../options.ts'
 import { printStatus } from '../../output.ts'
 import { suggestion } from '../../similar-name.ts'
@@ -37,12 +38,56 @@ export async function openQueue(
 export function withQueue(
   command: Command,
   use: (queue: RawQueue, globals: GlobalOptions, kafka: Kafka) => Promise<void>,
-  options?: Parameters<typeof openQueue>[2],
+  options?: Opening,
 ): Promise<void> {
   return withAdmin(command, async (_admin, globals, kafka) => {
     await using queue = await openQueue(kafka, command.processedArgs[0], options)
     await use(queue, globals, kafka)
   })
+}
+
+type Opening = Parameters<typeof openQueue>[2]
+
+export interface PageOptions {
+  readonly count: number
+  readonly cursor?: string
+}
+
+interface Opened {
+  readonly queue: RawQueue
+  readonly globals: GlobalOptions
+  readonly kafka: Kafka
+}
+
+/** A command whose first argument is a queue. */
+export class QueueCommand extends Command {
+  readonly #opening: Opening | undefined
+
+  constructor(name: string, opening?: Opening) {
+    super(name)
+    this.#opening = opening
+    this.argument('<queue>')
+  }
+
+  paged(items: string, count: number): this {
+    return this.option(
+      '-n, --count <number>',
+      `the maximum number of ${items} to show`,
+      positive,
+      count,
+    ).option('--cursor <cursor>', 'continue after an earlier page, with the same other options')
+  }
+
+  /** Like `action`, but opens the queue first. `args` follow the queue's name. */
+  opened<Args extends unknown[]>(use: (opened: Opened, ...args: Args) => Promise<void>): this {
+    return this.action((_name, ...args) =>
+      withQueue(
+        this,
+        (queue, globals, kafka) => use({ queue, globals, kafka }, ...(args as Args)),
+        this.#opening,
+      ),
+    )
+  }
 }
 
 /** Call before a retry by a filter. The client itself warns of other retries. */

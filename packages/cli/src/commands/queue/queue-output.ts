@@ -2,6 +2,7 @@
 // so they are printed only through output.ts, which escapes control characters.
 
 import type { Buffer } from 'node:buffer'
+import { nodeClock } from '@klamm/base/node'
 import {
   type JobCounts,
   type JobScheduler,
@@ -14,6 +15,7 @@ import {
 import { needsMigration, QueueInspector } from '@klamm/client/internal'
 import { describeStuck, readLastFailure, readQueueState, type StuckQueue } from '@klamm/inspect'
 import { unfinishedMigration } from '@klamm/inspect/health/queue-warnings'
+import { concurrently } from '@klamm/inspect/state/concurrently'
 import { encoded } from '../../consume/record-format.ts'
 import type { GlobalOptions } from '../../options.ts'
 import {
@@ -52,11 +54,7 @@ interface QueueRow extends Partial<JobCounts> {
   readonly problem?: string
 }
 
-export async function printQueues(
-  globals: GlobalOptions,
-  kafka: Kafka,
-  nowMs: () => number,
-): Promise<void> {
+export async function printQueues(globals: GlobalOptions, kafka: Kafka): Promise<void> {
   const rowOf = async (name: string): Promise<QueueRow> => {
     await using queue = await openQueue(kafka, name)
     if (!queue.isStore) return { name, ...(await queue.getJobCounts()) }
@@ -76,10 +74,7 @@ export async function printQueues(
       throw error
     })
   const names = await kafka.listQueues()
-  const rows: QueueRow[] = []
-  for (let i = 0; i < names.length; i += parallelQueues) {
-    rows.push(...(await Promise.all(names.slice(i, i + parallelQueues).map(rowOrProblem))))
-  }
+  const rows = await concurrently(names, parallelQueues, rowOrProblem)
   const ifUsed = (column: Column<QueueRow>) => (rows.some(column.cell) ? [column] : [])
   printRows(globals, rows, [
     { title: 'QUEUE', cell: row => row.name },
@@ -89,7 +84,7 @@ export async function printQueues(
     ...ifUsed({ title: 'BLOCKED', cell: row => row.blocked }),
     ...ifUsed({ title: 'SUSPENDED', cell: row => row.suspended }),
     { title: 'DEAD', cell: row => row.dead },
-    { title: 'OLDEST', cell: row => ageText(row.oldestWaitingAt, nowMs()) },
+    { title: 'OLDEST', cell: row => ageText(row.oldestWaitingAt, nodeClock.wallMs()) },
     ...ifUsed({ title: 'PAUSED', cell: row => row.paused }),
     ...ifUsed({ title: 'STUCK', cell: row => row.stuck?.label }),
     ...ifUsed({ title: 'OVERDUE', cell: row => row.overdue }),
@@ -101,7 +96,6 @@ export async function printQueue(
   globals: GlobalOptions,
   kafka: Kafka,
   queue: RawQueue,
-  nowMs: () => number,
 ): Promise<void> {
   const { name, isStore } = queue
   await using core = kafka.core()
@@ -151,11 +145,11 @@ export async function printQueue(
     }),
     ...(stuck && { stuck: `${stuck.label}. ${stuck.text}` }),
     ...(overdue && { overdue: overdue.text }),
-    oldest: ageText(oldestWaitingAt, nowMs()),
+    oldest: ageText(oldestWaitingAt, nodeClock.wallMs()),
     workers,
     ...(lastFailure && {
       lastError: lastFailure.error?.split('\n')[0] ?? 'not available',
-      lastErrorAge: ageText(lastFailure.time ?? undefined, nowMs()),
+      lastErrorAge: ageText(lastFailure.time ?? undefined, nodeClock.wallMs()),
       failuresInARow: lastFailure.inARow || undefined,
     }),
     ...(ofBullmq
@@ -237,12 +231,12 @@ export async function printJobs(
     case 'delayed':
       return print(await queue.getDelayed({ limit }), [
         { title: 'DUE', cell: job => timeText(job.runAt) },
-        { title: 'ERROR', cell: job => job.error && shortened(job.error.split('\n')[0] ?? '') },
+        { title: 'ERROR', cell: job => job.error && firstLine(job.error) },
       ])
     case 'dead':
       return print(await queue.deadLetters.list({ limit }), [
         { title: 'FAILED', cell: job => timeText(job.failedAt) },
-        { title: 'ERROR', cell: job => shortened(job.error.split('\n')[0] ?? '') },
+        { title: 'ERROR', cell: job => firstLine(job.error) },
       ])
     case 'schedulers': {
       const isOfBullmq = await isBullmq(queue)
@@ -323,3 +317,5 @@ function ageText(sinceMs: number | undefined, nowMs: number): string | undefined
   const [unit, size] = ageUnits.find(([, size]) => seconds >= 2 * size) ?? ['s', 1]
   return `${Math.floor(seconds / size)}${unit}`
 }
+
+export const firstLine = (text: string): string => shortened(text.split('\n')[0] ?? '')

@@ -2,14 +2,12 @@
 
 import { Command, InvalidArgumentError } from 'commander'
 import { counted, isHumanReadable, printJson, printStatus } from '../../output.ts'
-import { withQueue } from './open-queue.ts'
+import { QueueCommand } from './open-queue.ts'
 
 export function releaseCommand(): Command {
-  const command = new Command('release')
+  return new QueueCommand('release')
     .description('run the jobs that are held after a crash, although one may kill another instance')
-    .argument('<queue>')
-  return command.action((name: string) =>
-    withQueue(command, async (queue, globals) => {
+    .opened(async ({ queue, globals }) => {
       // A job that is held again has killed another instance, and is not released twice.
       const tried = new Set<string>()
       const released: string[] = []
@@ -19,7 +17,7 @@ export function releaseCommand(): Command {
         if (ids.length === 0) break
         if (bullmq !== undefined) {
           throw new InvalidArgumentError(
-            `${name} is a BullMQ queue; to release its jobs, shorten the hold: ` +
+            `${queue.name} is a BullMQ queue; to release its jobs, shorten the hold: ` +
               "klamm config set broker '' klamm.interrupted.job.hold.ms=1000",
           )
         }
@@ -29,7 +27,6 @@ export function releaseCommand(): Command {
         }
       }
       if (!isHumanReadable(globals)) printJson({ released })
-      else printStatus(`released ${counted(released.length, 'job')} in ${name}`)
-    }),
-  )
+      else printStatus(`released ${counted(released.length, 'job')} in ${queue.name}`)
+    })
 }

@@ -4,10 +4,9 @@ import { type JobScheduler, type Kafka, KafkaError } from '@klamm/client'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { Command } from 'commander'
 import { positive } from '../../arguments.ts'
-import { Exit } from '../../exit-codes.ts'
-import { withAdmin } from '../../options.ts'
-import { isHumanReadable, printJson, printRows, printStatus } from '../../output.ts'
-import { isBullmq, openQueue, type RawQueue, withQueue } from './open-queue.ts'
+import { exitWith, isHumanReadable, printJson, printRows, printStatus } from '../../output.ts'
+import { AdminCommand } from '../admin-command.ts'
+import { isBullmq, openQueue, QueueCommand, type RawQueue } from './open-queue.ts'
 import { parallelQueues, schedulerColumns } from './queue-output.ts'
 
 interface Row extends JobScheduler {
@@ -16,7 +15,7 @@ interface Row extends JobScheduler {
 }
 
 export function schedulersCommand(): Command {
-  return new Command('schedulers')
+  return new AdminCommand('schedulers')
     .description('list the schedulers of all queues, or of the given ones')
     .argument('[queues...]')
     .option(
@@ -25,30 +24,28 @@ export function schedulersCommand(): Command {
       positive,
       1_000,
     )
-    .action((given: string[], { count }: { count: number }, command: Command) =>
-      withAdmin(command, async (_admin, globals, kafka) => {
-        const errors: KafkaError[] = []
-        const names = given.length > 0 ? [...new Set(given)] : await kafka.listQueues()
-        const rows = await concurrently(names, parallelQueues, name =>
-          rowsOf(kafka, name, count).catch((error: unknown) => {
-            if (!KafkaError.is(error) || names.length === 1) throw error
-            printStatus(`klamm: the schedulers of ${name} are unknown: ${error.message}`)
-            errors.push(error)
-            return []
-          }),
-        )
-        printRows<Row>(globals, rows.flat(), [
-          { title: 'QUEUE', cell: each => each.queue },
-          ...schedulerColumns<Row>(each => each.isBullmq === true),
-          {
-            title: 'SOURCE',
-            cell: each =>
-              each.undeclared ? 'no longer declared' : each.declared ? 'declared' : 'upsert',
-          },
-        ])
-        if (errors.length > 0) throw errors[0]
-      }),
-    )
+    .connected(async ({ globals, kafka }, given: string[], { count }: { count: number }) => {
+      const errors: KafkaError[] = []
+      const names = given.length > 0 ? [...new Set(given)] : await kafka.listQueues()
+      const rows = await concurrently(names, parallelQueues, name =>
+        rowsOf(kafka, name, count).catch((error: unknown) => {
+          if (!KafkaError.is(error) || names.length === 1) throw error
+          printStatus(`klamm: the schedulers of ${name} are unknown: ${error.message}`)
+          errors.push(error)
+          return []
+        }),
+      )
+      printRows<Row>(globals, rows.flat(), [
+        { title: 'QUEUE', cell: each => each.queue },
+        ...schedulerColumns<Row>(each => each.isBullmq === true),
+        {
+          title: 'SOURCE',
+          cell: each =>
+            each.undeclared ? 'no longer declared' : each.declared ? 'declared' : 'upsert',
+        },
+      ])
+      if (errors.length > 0) throw errors[0]
+    })
 }
 
 async function rowsOf(kafka: Kafka, name: string, limit: number): Promise<Row[]> {
@@ -106,20 +103,13 @@ function action(
   verb: string,
   change: (queue: RawQueue, id: string) => Promise<boolean | string | undefined>,
 ): Command {
-  return new Command(name)
-    .argument('<queue>')
+  return new QueueCommand(name)
     .argument('<id>', 'as shown by `klamm queue schedulers`')
-    .action((_name: string, id: string, _options: object, command: Command) =>
-      withQueue(command, async (queue, globals) => {
-        const result = await change(queue, id)
-        if (!result) {
-          printStatus(`klamm: queue ${queue.name} has no scheduler ${id}`)
-          throw new Exit('notFound')
-        }
-        const jobId = result === true ? undefined : result
-        if (!isHumanReadable(globals)) printJson({ queue: queue.name, id, jobId })
-        else
-          printStatus(`${verb} scheduler ${id} of ${queue.name}${jobId ? ` as job ${jobId}` : ''}`)
-      }),
-    )
+    .opened(async ({ queue, globals }, id: string) => {
+      const result = await change(queue, id)
+      if (!result) throw exitWith('notFound', `klamm: queue ${queue.name} has no scheduler ${id}`)
+      const jobId = result === true ? undefined : result
+      if (!isHumanReadable(globals)) printJson({ queue: queue.name, id, jobId })
+      else printStatus(`${verb} scheduler ${id} of ${queue.name}${jobId ? ` as job ${jobId}` : ''}`)
+    })
 }

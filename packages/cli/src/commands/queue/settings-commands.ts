@@ -5,31 +5,28 @@ import { Command, InvalidArgumentError } from 'commander'
 import { duration, positive } from '../../arguments.ts'
 import { isHumanReadable, printRows, printStatus } from '../../output.ts'
 import { concurrency, limitOf, rate, retention } from './job-arguments.ts'
-import { isBullmq, type RawQueue, withQueue } from './open-queue.ts'
+import { isBullmq, QueueCommand, type RawQueue, withQueue } from './open-queue.ts'
 import { backoffText, limiterText } from './queue-output.ts'
 import { settingNotes } from './setting-notes.ts'
 
 export function settingsCommand(): Command {
-  return new Command('settings')
+  return new QueueCommand('settings')
     .description('show the source of each setting, and those that the code no longer declares')
-    .argument('<queue>')
-    .action((name: string, _options: object, command: Command) =>
-      withQueue(command, async (queue, globals) => {
-        const settings = await queue.describeSettings()
-        printRows<SettingInfo>(globals, settings, [
-          { title: 'SETTING', cell: each => each.name },
-          { title: 'VALUE', cell: each => valueText(each.name, each.value) },
-          {
-            title: 'SOURCE',
-            cell: each => each.source + (each.undeclared ? ', no longer declared' : ''),
-          },
-          { title: 'DECLARED', cell: each => valueText(each.name, each.declared) },
-          { title: 'BY', cell: each => each.declaredBy },
-        ])
-        if (isHumanReadable(globals))
-          for (const note of settingNotes(name, settings)) printStatus(note)
-      }),
-    )
+    .opened(async ({ queue, globals }) => {
+      const settings = await queue.describeSettings()
+      printRows<SettingInfo>(globals, settings, [
+        { title: 'SETTING', cell: each => each.name },
+        { title: 'VALUE', cell: each => valueText(each.name, each.value) },
+        {
+          title: 'SOURCE',
+          cell: each => each.source + (each.undeclared ? ', no longer declared' : ''),
+        },
+        { title: 'DECLARED', cell: each => valueText(each.name, each.declared) },
+        { title: 'BY', cell: each => each.declaredBy },
+      ])
+      if (isHumanReadable(globals))
+        for (const note of settingNotes(queue.name, settings)) printStatus(note)
+    })
 }
 
 const durations: readonly SettingName[] = ['history.age', 'retention', 'deadLetterRetention']
@@ -64,9 +61,8 @@ function names(text: string, earlier: readonly string[] = []): string[] {
 }
 
 export function alterCommand(): Command {
-  return new Command('alter')
+  return new QueueCommand('alter')
     .description('add partitions to a queue, or override its settings until --clear')
-    .argument('<queue>')
     .option('-p, --partitions <count>', 'the new number of partitions', positive)
     .option('--retention <duration>', 'how long consumers can read its topic, or none', retention)
     .option('--dead-letter-retention <duration>', 'such as 12h or 30d', duration)

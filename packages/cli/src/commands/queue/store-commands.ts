@@ -8,7 +8,7 @@ import { jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { duration, positive } from '../../arguments.ts'
 import { Exit } from '../../exit-codes.ts'
-import { counted, isHumanReadable, printJson, printStatus } from '../../output.ts'
+import { counted, exitWith, isHumanReadable, printJson, printStatus } from '../../output.ts'
 import { futureTime, payloadProblem } from './add-jobs.ts'
 import {
   type BulkOptions,
@@ -22,7 +22,7 @@ import { eraseCommand } from './erase-command.ts'
 import { type FilterOptions, tenantOption, withFilters } from './filters.ts'
 import { concurrency, limitOf, orDefault, priority, rate } from './job-arguments.ts'
 import { printFlow, printGroups, printJob, printJobPage } from './job-output.ts'
-import { isBullmq, type RawQueue, withQueue } from './open-queue.ts'
+import { isBullmq, type PageOptions, QueueCommand, type RawQueue, withQueue } from './open-queue.ts'
 import { releaseCommand } from './release-command.ts'
 import { stateCommand } from './state-command.ts'
 
@@ -42,8 +42,6 @@ export function storeCommands(): Command[] {
   ]
 }
 
-const cursorHelp = 'continue after an earlier page, with the same other options'
-
 /** Prints why an action did nothing, and returns the exit. */
 async function refused(
   queue: RawQueue,
@@ -51,77 +49,63 @@ async function refused(
   action: Parameters<typeof refusalText>[2],
 ): Promise<Exit> {
   const found = await queue.getJob(id)
-  printStatus(`klamm: ${refusalText(queue.name, id, action, found)}`)
-  return new Exit(found === undefined ? 'notFound' : 'failed')
+  const reason = `klamm: ${refusalText(queue.name, id, action, found)}`
+  return exitWith(found === undefined ? 'notFound' : 'failed', reason)
 }
 
-interface JobsOptions extends FilterOptions, Pick<JobFilter, 'state' | 'cursor'> {
-  readonly count: number
+interface JobsOptions extends FilterOptions, PageOptions, Pick<JobFilter, 'state'> {
   readonly oldest?: true
   readonly stack?: true
 }
 
 function jobs(): Command {
-  const listing = new Command('jobs')
+  const listing = new QueueCommand('jobs')
     .description('list and search the jobs of a job store, newest first')
-    .argument('<queue>')
     .addOption(new Option('-s, --state <state>', 'only jobs in this state').choices(jobStates))
   return withFilters(listing, { isListing: true })
     .option('--oldest', 'list the oldest jobs first')
-    .option('-n, --count <number>', 'the maximum number of jobs to show', positive, 20)
-    .option('--cursor <cursor>', cursorHelp)
+    .paged('jobs', 20)
     .option('--stack', 'show each error in full, with its stack trace and causes')
-    .action((_name: string, options: JobsOptions, command: Command) =>
-      withQueue(command, async (queue, globals) => {
-        const { count: limit, oldest, stack = false, ...filter } = options
-        const order = oldest ? 'oldest' : 'newest'
-        const page = await searchJobs(queue, {
-          ...filter,
-          ...(filter.error !== undefined && { state: filter.state ?? 'dead' }),
-          search: filter.search || undefined,
-          order,
-          limit,
-        })
-        const jobs = page.jobs.map(({ ref: _, bullmqOptions: _options, ...job }) => job)
-        const hasCompleted = jobs.some(job => job.state === 'completed')
-        printJobPage(globals, { ...page, jobs }, stack, hasCompleted && (await isBullmq(queue)))
-      }),
-    )
+    .opened(async ({ queue, globals }, options: JobsOptions) => {
+      const { count: limit, oldest, stack = false, ...filter } = options
+      const order = oldest ? 'oldest' : 'newest'
+      const page = await searchJobs(queue, {
+        ...filter,
+        ...(filter.error !== undefined && { state: filter.state ?? 'dead' }),
+        search: filter.search || undefined,
+        order,
+        limit,
+      })
+      const jobs = page.jobs.map(({ ref: _, bullmqOptions: _options, ...job }) => job)
+      const hasCompleted = jobs.some(job => job.state === 'completed')
+      printJobPage(globals, { ...page, jobs }, stack, hasCompleted && (await isBullmq(queue)))
+    })
 }
 
 function job(): Command {
-  return new Command('job')
+  return new QueueCommand('job')
     .description('show one job with its progress, result, steps, failed attempts and log')
-    .argument('<queue>')
     .argument('<id>')
-    .action((_name: string, id: string, _options: object, command: Command) =>
-      withQueue(command, async (queue, globals) => {
-        const found = await queue.getJob(id)
-        if (found === undefined) throw await refused(queue, id, 'show')
-        printJob(globals, found)
-      }),
-    )
+    .opened(async ({ queue, globals }, id: string) => {
+      const found = await queue.getJob(id)
+      if (found === undefined) throw await refused(queue, id, 'show')
+      printJob(globals, found)
+    })
 }
 
 function flow(): Command {
-  return new Command('flow')
+  return new QueueCommand('flow')
     .description('show the flow of a job: each job with its state, after those that it depends on')
-    .argument('<queue>')
     .argument('<id>', 'the id of any job of the flow')
-    .action((_name: string, id: string, _options: object, command: Command) =>
-      withQueue(command, async (queue, globals, kafka) => {
-        const found = await queue.getJob(id)
-        if (found === undefined) throw await refused(queue, id, 'show')
-        await using core = kafka.core()
-        const jobs = (await readFlow(core, queue.topic, id)) ?? []
-        if (jobs.length === 0) {
-          printStatus(`klamm: job ${id} is not part of a flow`)
-          throw new Exit('notFound')
-        }
-        printFlow(globals, jobs)
-        if (jobs.length >= jobLimits.flowJobs) printStatus(`at most ${jobs.length} jobs are shown`)
-      }),
-    )
+    .opened(async ({ queue, globals, kafka }, id: string) => {
+      const found = await queue.getJob(id)
+      if (found === undefined) throw await refused(queue, id, 'show')
+      await using core = kafka.core()
+      const jobs = (await readFlow(core, queue.topic, id)) ?? []
+      if (jobs.length === 0) throw exitWith('notFound', `klamm: job ${id} is not part of a flow`)
+      printFlow(globals, jobs)
+      if (jobs.length >= jobLimits.flowJobs) printStatus(`at most ${jobs.length} jobs are shown`)
+    })
 }
 
 const finished = ['completed', 'dead', 'cancelled'] as const
@@ -140,9 +124,8 @@ const actions = {
 
 function byIds(action: keyof typeof actions, description: string): Command {
   const { verb: done, all, states, choices } = actions[action]
-  const command = new Command(action)
+  const command = new QueueCommand(action)
     .description(description)
-    .argument('<queue>')
     .argument('[ids...]')
     .option('--all', `${all}; a filter selects among those`)
   return withBulkOptions(command, choices).action(
@@ -180,9 +163,8 @@ interface UpdateOptions extends Pick<JobChanges, 'priority' | 'attempts' | 'dela
 }
 
 function update(): Command {
-  return new Command('update')
+  return new QueueCommand('update')
     .description("change a job's payload or options; a running attempt keeps the old ones")
-    .argument('<queue>')
     .argument('<id>')
     .argument('[data]', 'the new payload as JSON')
     .option('--text', 'the payload is not JSON: store it without checking')
@@ -214,41 +196,32 @@ function update(): Command {
 }
 
 function signal(): Command {
-  return new Command('signal')
+  return new QueueCommand('signal')
     .description('send a value to step.waitForEvent() of a job')
-    .argument('<queue>')
     .argument('<id>')
     .argument('<name>', 'the name of the step, or its event')
     .argument('[value]', 'the value as JSON', json)
     .option('--repeat', 'send it even if the job has had a signal of this name')
-    .action(
-      (
-        _queue: string,
-        id: string,
-        name: string,
-        given: { value: unknown } | undefined,
-        { repeat },
-        command,
-      ) =>
-        withQueue(command, async queue => {
-          const isSent = await queue.signal(id, name, given?.value, { repeat })
-          if (!isSent) throw await refused(queue, id, 'signal')
-          printStatus(`sent ${name} to job ${id}`)
-        }),
-    )
+    .opened(async ({ queue }, id: string, name: string, given: Json | undefined, { repeat }) => {
+      const isSent = await queue.signal(id, name, given?.value, { repeat })
+      if (!isSent) throw await refused(queue, id, 'signal')
+      printStatus(`sent ${name} to job ${id}`)
+    })
 }
 
 /** The object keeps commander from taking null for a missing value. */
-function json(text: string): { value: unknown } {
+type Json = { value: unknown }
+
+function json(text: string): Json {
   const parsed = typedJson(text)
   if (typeof parsed === 'string') throw new InvalidArgumentError(parsed)
   return parsed
 }
 
 function drain(): Command {
-  const command = new Command('drain')
-    .description('delete all waiting and delayed jobs, or those in other states')
-    .argument('<queue>')
+  const command = new QueueCommand('drain').description(
+    'delete all waiting and delayed jobs, or those in other states',
+  )
   return withBulkOptions(command, removable)
     .option('--yes', confirmation)
     .action((_name: string, options: BulkOptions) => {
@@ -263,34 +236,27 @@ function drain(): Command {
 
 function pausing(paused: boolean): Command {
   const verb = paused ? 'pause' : 'resume'
-  return new Command(verb)
+  return new QueueCommand(verb)
     .description(
       paused ? 'stop all workers from starting jobs; running jobs continue' : 'end a pause',
     )
-    .argument('<queue>')
     .addOption(tenantOption(`${verb} only this tenant`))
-    .action((name: string, { group }: { group?: string }, command: Command) =>
-      withQueue(command, async queue => {
-        await (group === undefined ? queue[verb]() : queue.setGroup(group, { paused }))
-        printStatus(`${verb}d ${group === undefined ? '' : `tenant ${group} of `}queue ${name}`)
-      }),
-    )
+    .opened(async ({ queue }, { group }: { group?: string }) => {
+      await (group === undefined ? queue[verb]() : queue.setGroup(group, { paused }))
+      printStatus(`${verb}d ${group === undefined ? '' : `tenant ${group} of `}queue ${queue.name}`)
+    })
 }
 
 function groups(): Command {
-  return new Command('tenants')
+  return new QueueCommand('tenants')
     .alias('groups')
     .description('list the tenants (groups) of a queue, with their jobs and limits')
-    .argument('<queue>')
     .argument('[tenant]', 'show only this tenant')
-    .option('-n, --count <number>', 'the maximum number of tenants to show', positive, 100)
-    .option('--cursor <cursor>', cursorHelp)
-    .action((_name, id: string | undefined, options: { count: number; cursor?: string }, command) =>
-      withQueue(command, async (queue, globals) => {
-        const page = { limit: options.count, cursor: options.cursor }
-        printGroups(globals, await queue.getGroups(id === undefined ? page : { ...page, id }))
-      }),
-    )
+    .paged('tenants', 100)
+    .opened(async ({ queue, globals }, id: string | undefined, options: PageOptions) => {
+      const page = { limit: options.count, cursor: options.cursor }
+      printGroups(globals, await queue.getGroups(id === undefined ? page : { ...page, id }))
+    })
 }
 
 interface GroupLimitOptions {
@@ -322,19 +288,12 @@ function setGroup(): Command {
 }
 
 function upgrade(): Command {
-  return new Command('upgrade')
+  return new QueueCommand('upgrade', { migrates: true })
     .description('migrate a queue in an earlier format, as opening it does; this cannot be undone')
-    .argument('<queue>')
-    .action((_name: string, _options: object, command: Command) =>
-      withQueue(
-        command,
-        async (queue, globals) => {
-          await queue.upgrade()
-          const counts = await queue.getJobCounts()
-          if (isHumanReadable(globals)) printStatus(`Queue ${queue.name} is a job store.`)
-          else printJson({ queue: queue.name, isStore: true, counts })
-        },
-        { migrates: true },
-      ),
-    )
+    .opened(async ({ queue, globals }) => {
+      await queue.upgrade()
+      const counts = await queue.getJobCounts()
+      if (isHumanReadable(globals)) printStatus(`Queue ${queue.name} is a job store.`)
+      else printJson({ queue: queue.name, isStore: true, counts })
+    })
 }

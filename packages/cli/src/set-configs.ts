@@ -1,5 +1,5 @@
-// A broker stores some configs without acting on them, such as flush.messages. The commands that
-// set configs print a notice, so that the user does not rely on a config that has no effect.
+// Sets configs. A broker stores some without acting on them, such as flush.messages, so a notice
+// keeps the user from relying on a config that has no effect.
 
 import type { Admin, ConfigResourceType } from '@klamm/client'
 import { printStatus } from './output.ts'
@@ -36,4 +36,18 @@ export async function noticeIgnoredConfigs(
       "retention.ms: a queue's topic needs a limit, so -1 counts as 0; set a time or retention.bytes",
     )
   }
+}
+
+/** An empty value restores the default. */
+export async function setConfigs(
+  admin: Admin,
+  { type, name }: { readonly type: ConfigResourceType; readonly name: string },
+  values: Readonly<Record<string, string>>,
+): Promise<void> {
+  const configs = Object.fromEntries(
+    Object.entries(values).map(([key, text]) => [key, text || null]),
+  )
+  await admin.alterConfigs({ resources: [{ type, name, configs }] })
+  printStatus(`updated the configs of ${name === '' ? 'all brokers' : `${type} ${name}`}`)
+  await noticeIgnoredConfigs(admin, { type, name }, values)
 }
