@@ -7,8 +7,8 @@ import type { Session } from '../src/api/session.ts'
 import { Button } from './components/button.tsx'
 import { DialogHost } from './components/dialog.tsx'
 import { Icon } from './components/icon.tsx'
-import { Card, PageHeader } from './components/layout.tsx'
-import { Empty, ErrorNotice, Loading, Notice } from './components/states.tsx'
+import { EmptyCard, PageHeader } from './components/layout.tsx'
+import { ErrorNotice, Loading, Notice } from './components/states.tsx'
 import { Plain } from './components/text.tsx'
 import { showToast, ToastHost } from './components/toast.tsx'
 import { LimitedViewNotice } from './components/visibility.tsx'
@@ -137,11 +137,9 @@ function Screen({ path: [id = 'overview', name, ...rest] }: { path: readonly str
   return (
     <>
       <PageHeader title="Page not found" />
-      <Card>
-        <Empty title="This address is not a page of the console">
-          Check the link, or go to the <a href={href([])}>overview</a>.
-        </Empty>
-      </Card>
+      <EmptyCard title="This address is not a page of the console">
+        Check the link, or go to the <a href={href([])}>overview</a>.
+      </EmptyCard>
     </>
   )
 }

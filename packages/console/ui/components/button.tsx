@@ -1,11 +1,9 @@
-// Buttons. `ChangeButton`, for actions that change the cluster, is disabled in read-only mode.
+// The button that every screen uses.
 
 import type { ComponentChildren } from 'preact'
-import { session } from '../lib/api.ts'
-import { useStore } from '../lib/store.ts'
 import { Icon, type IconName } from './icon.tsx'
 
-interface ButtonProps {
+export interface ButtonProps {
   /** The button's style: any of `primary`, `danger`, `destructive`, `quiet` and `compact`. */
   look?: string
   icon?: IconName
@@ -34,9 +32,4 @@ export function Button(props: ButtonProps) {
       {children}
     </button>
   )
-}
-
-export function ChangeButton(props: ButtonProps) {
-  if (useStore(session)?.isReadOnly !== true) return <Button {...props} />
-  return <Button {...props} disabled title="This console is read-only" />
 }

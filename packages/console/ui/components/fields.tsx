@@ -40,6 +40,10 @@ export function Input({ label, hint, type = 'text', ...attributes }: InputProps)
   )
 }
 
+export function TimeInput(props: Pick<InputProps, 'name' | 'defaultValue'>) {
+  return <Input label="Local time" type="datetime-local" step={1} required {...props} />
+}
+
 type TextAreaProps = Labelled &
   Pick<TextareaHTMLAttributes, 'value' | 'onInput' | 'autofocus'> & {
     rows: number

@@ -6,7 +6,9 @@ import { percent } from '../lib/format.ts'
 import { href, type Route } from '../lib/route.ts'
 import { useRoute } from '../lib/router.ts'
 import { visible } from '../lib/visible.ts'
-import { Plain } from './text.tsx'
+import { Empty } from './states.tsx'
+import type { Column } from './table.tsx'
+import { Plain, TextLink } from './text.tsx'
 
 export type Tone = 'good' | 'warn' | 'bad' | 'info' | 'neutral'
 
@@ -34,10 +36,7 @@ export function PageHeader({ title, parent, within, subtitle, children }: Header
             <a href={href(path.slice(0, 1))}>{parent}</a> /{' '}
             {within !== undefined && (
               <>
-                <a href={href(path.slice(0, 2))}>
-                  <Plain text={within} maxLength={120} />
-                </a>{' '}
-                /
+                <TextLink href={href(path.slice(0, 2))} text={within} maxLength={120} /> /
               </>
             )}
           </p>
@@ -56,10 +55,12 @@ interface CardProps {
   title?: string
   /** Shown opposite the title. */
   aside?: ComponentChildren
+  /** Pads the content and spaces its parts, for anything but a table. */
+  isPadded?: boolean
   children: ComponentChildren
 }
 
-export function Card({ title, aside, children }: CardProps) {
+export function Card({ title, aside, isPadded, children }: CardProps) {
   return (
     <section class="card" aria-label={title}>
       {title !== undefined && (
@@ -68,8 +69,16 @@ export function Card({ title, aside, children }: CardProps) {
           {aside}
         </div>
       )}
-      {children}
+      {isPadded ? <div class="card-body stack">{children}</div> : children}
     </section>
+  )
+}
+
+export function EmptyCard(props: { title: string; children: ComponentChildren }) {
+  return (
+    <Card>
+      <Empty {...props} />
+    </Card>
   )
 }
 
@@ -146,11 +155,7 @@ export function Meter({ fraction, tone, label }: { fraction: number; tone: Tone;
 
 /** A link to the page of a topic, group or queue. */
 export function NameLink({ to, name }: { to: 'topics' | 'groups' | 'queues'; name: string }) {
-  return (
-    <a href={href([to, name])}>
-      <Plain text={name} maxLength={120} />
-    </a>
-  )
+  return <TextLink href={href([to, name])} text={name} maxLength={120} />
 }
 
 /** Marks a topic or group that belongs to a queue. */
@@ -164,3 +169,14 @@ export function QueueBadge({ queue }: { queue: string | undefined }) {
     </a>
   )
 }
+
+/** The first columns of a list of the partitions of several topics. */
+export const topicAndPartition: readonly Column<{ topic: string; partition: number }>[] = [
+  {
+    title: 'Topic',
+    sort: 'topic',
+    look: 'name',
+    cell: row => <NameLink to="topics" name={row.topic} />,
+  },
+  { title: 'Partition', look: 'number', cell: ({ partition }) => partition },
+]

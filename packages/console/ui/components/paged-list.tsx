@@ -5,7 +5,7 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
 import type { Page } from '../../src/api/common.ts'
 import { apiUrl } from '../lib/api.ts'
-import { count } from '../lib/format.ts'
+import { count, plural } from '../lib/format.ts'
 import { type Query, withQuery } from '../lib/route.ts'
 import { navigate, setQuery, useRoute } from '../lib/router.ts'
 import { type Resource, useApi } from '../lib/use-api.ts'
@@ -35,11 +35,7 @@ interface ListProps<T> extends TableProps<T> {
 export function PagedList<T>({ from, searchLabel, empty, children, ...table }: ListProps<T>) {
   const hasSearch = useRoute().query.has('search')
   return (
-    <Card>
-      <div class="toolbar">
-        <SearchBox label={searchLabel} />
-        {children}
-      </div>
+    <SearchCard label={searchLabel} tools={children}>
       <Loaded from={from}>
         {page => {
           if (page.total === 0) return hasSearch ? <NoMatches /> : empty
@@ -51,7 +47,47 @@ export function PagedList<T>({ from, searchLabel, empty, children, ...table }: L
           )
         }}
       </Loaded>
+    </SearchCard>
+  )
+}
+
+/** A card below a search box, with further controls beside the box. */
+export function SearchCard(props: {
+  label: string
+  tools?: ComponentChildren
+  children: ComponentChildren
+}) {
+  return (
+    <Card>
+      <div class="toolbar">
+        <SearchBox label={props.label} />
+        {props.tools}
+      </div>
+      {props.children}
     </Card>
+  )
+}
+
+interface CursorListProps<T> extends TableProps<T> {
+  from: Resource<{ readonly items: readonly T[]; readonly cursor: string | null }>
+  noun: string
+  empty: ComponentChildren
+}
+
+/** A list that the server pages with a cursor. */
+export function CursorList<T>({ from, noun, empty, ...table }: CursorListProps<T>) {
+  const isFirstPage = !useRoute().query.has('cursor')
+  return (
+    <Loaded from={from}>
+      {({ items, cursor: next }) => (
+        <>
+          {items.length === 0 ? empty : <Table {...table} rows={items} />}
+          {(items.length > 0 || next !== null || !isFirstPage) && (
+            <CursorPager next={next}>{`${plural(items.length, noun)} on this page`}</CursorPager>
+          )}
+        </>
+      )}
+    </Loaded>
   )
 }
 

@@ -25,6 +25,15 @@ export function Notice({ tone, icon = tone, action, children }: NoticeProps) {
   )
 }
 
+/** A warning from the cluster or the console's server. */
+export function Warning({ text }: { text: string }) {
+  return (
+    <Notice tone="warn">
+      <Plain text={text} maxLength={1_000} />
+    </Notice>
+  )
+}
+
 const advice: readonly (readonly [code: RegExp, text: string])[] = [
   [/^(UNREACHABLE|CLOSED|HTTP_)/, 'Check that the console is still running, then try again.'],
   [/AUTHORIZATION_FAILED$/, 'Ask an administrator for the ACL, or log in as another user.'],

@@ -15,6 +15,11 @@ export interface Column<T> {
   readonly cell: (row: T) => ComponentChildren
 }
 
+/** The column of a row's buttons, whose heading only screen readers get. */
+export function actionsColumn<T>(cell: Column<T>['cell']): Column<T> {
+  return { title: 'Actions', look: 'actions', cell }
+}
+
 export interface TableProps<T> {
   label: string
   columns: readonly Column<T>[]

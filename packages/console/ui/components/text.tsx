@@ -3,6 +3,7 @@
 import { useState } from 'preact/hooks'
 import { count } from '../lib/format.ts'
 import { shorten, textParts } from '../lib/visible.ts'
+import { Button } from './button.tsx'
 
 /** The number of characters shown initially in a text block, and added by each "Show more". */
 const blockStep = 20_000
@@ -22,6 +23,30 @@ export function Plain({ text, maxLength = 300, isMultiline = false }: PlainProps
         part.isEscape ? <span class="escape">{part.text}</span> : part.text,
       )}
     </bdi>
+  )
+}
+
+export function Strong(props: PlainProps) {
+  return (
+    <strong>
+      <Plain {...props} />
+    </strong>
+  )
+}
+
+export function Code(props: PlainProps) {
+  return (
+    <code>
+      <Plain {...props} />
+    </code>
+  )
+}
+
+export function TextLink({ href, ...props }: PlainProps & { href: string }) {
+  return (
+    <a href={href}>
+      <Plain {...props} />
+    </a>
   )
 }
 
@@ -46,13 +71,9 @@ export function CodeBlock({ text, label, isJson = false }: BlockProps) {
       </code>
       {text.length > maxLength && (
         <p>
-          <button
-            type="button"
-            class="button compact"
-            onClick={() => setMaxLength(maxLength + blockStep)}
-          >
+          <Button look="compact" onClick={() => setMaxLength(maxLength + blockStep)}>
             Show more ({count(text.length - maxLength)} characters left)
-          </button>
+          </Button>
         </p>
       )}
     </section>

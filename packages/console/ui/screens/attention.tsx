@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact'
 import type { Attention, Findings, GroupFinding, QueueFinding } from '../../src/api/attention.ts'
 import { Badge, Card, type Tone } from '../components/layout.tsx'
 import { Loaded, Notice } from '../components/states.tsx'
-import { Plain } from '../components/text.tsx'
+import { Plain, TextLink } from '../components/text.tsx'
 import { apiUrl } from '../lib/api.ts'
 import { age, count, plural, sentence } from '../lib/format.ts'
 import { href } from '../lib/route.ts'
@@ -116,9 +116,7 @@ function FindingsCard({ title, noun, allWell, list, findings }: CardProps) {
           {items.map(({ name, link, badge, stuck, overdue, detail, problems }) => (
             <li key={name}>
               <p class="row">
-                <a href={link}>
-                  <Plain text={name} maxLength={60} />
-                </a>
+                <TextLink href={link} text={name} maxLength={60} />
                 <StuckBadge stuck={stuck} />
                 <OverdueBadge overdue={overdue} />
                 {badge && <Badge tone={badge[0]}>{badge[1]}</Badge>}

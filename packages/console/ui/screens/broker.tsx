@@ -6,17 +6,17 @@ import { DiskUse } from '../components/disk-use.tsx'
 import {
   Badge,
   Card,
-  NameLink,
   PageHeader,
   Stat,
   Stats,
   Tabs,
   tabOf,
+  topicAndPartition,
 } from '../components/layout.tsx'
 import { PagedList, usePage } from '../components/paged-list.tsx'
 import { Empty, Loaded } from '../components/states.tsx'
-import { type Column, Table } from '../components/table.tsx'
-import { Plain, RowProblem } from '../components/text.tsx'
+import { actionsColumn, type Column, Table } from '../components/table.tsx'
+import { Code, Plain, RowProblem } from '../components/text.tsx'
 import { NothingListed } from '../components/visibility.tsx'
 import { apiUrl } from '../lib/api.ts'
 import { bytes, count } from '../lib/format.ts'
@@ -83,17 +83,11 @@ const tones = {
 } as const
 
 const replicaColumns: readonly Column<BrokerReplica>[] = [
-  {
-    title: 'Topic',
-    sort: 'topic',
-    look: 'name',
-    cell: r => <NameLink to="topics" name={r.topic} />,
-  },
-  { title: 'Partition', look: 'number', cell: ({ partition }) => partition },
+  ...topicAndPartition,
   { title: 'Role', sort: 'role', cell: ({ role }) => <Badge tone={tones[role]}>{role}</Badge> },
   { title: 'Replicas', look: 'nowrap', cell: ({ replicas }) => replicas.join(', ') },
   { title: 'Size', sort: 'size', look: 'number', cell: ({ sizeBytes }) => bytes(sizeBytes) },
-  { title: 'Actions', look: 'actions', cell: replica => <MoveButton {...replica} /> },
+  actionsColumn(replica => <MoveButton {...replica} />),
 ]
 
 function Replicas({ path }: { path: string }) {
@@ -119,10 +113,7 @@ const directoryColumns: readonly Column<LogDirectory>[] = [
     look: 'name',
     cell: ({ path, error, isCordoned }) => (
       <>
-        <code>
-          <Plain text={path} />
-        </code>{' '}
-        {isCordoned && <Badge tone="warn">cordoned</Badge>}
+        <Code text={path} /> {isCordoned && <Badge tone="warn">cordoned</Badge>}
         <RowProblem error={error} />
       </>
     ),

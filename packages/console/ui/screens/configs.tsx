@@ -3,14 +3,14 @@
 import { useState } from 'preact/hooks'
 import type { AlterBrokerRequest } from '../../src/api/brokers.ts'
 import type { AlterTopicRequest, Config, Configs } from '../../src/api/topics.ts'
-import { ChangeButton } from '../components/button.tsx'
-import { Dialog, openDialog } from '../components/dialog.tsx'
+import { RowButton } from '../components/change-button.tsx'
+import { Dialog } from '../components/dialog.tsx'
 import { Checkbox, Input } from '../components/fields.tsx'
-import { Badge, Card } from '../components/layout.tsx'
-import { NoMatches, SearchBox } from '../components/paged-list.tsx'
+import { Badge } from '../components/layout.tsx'
+import { NoMatches, SearchCard } from '../components/paged-list.tsx'
 import { Loaded, Notice } from '../components/states.tsx'
-import { type Column, Table } from '../components/table.tsx'
-import { Plain } from '../components/text.tsx'
+import { actionsColumn, type Column, Table } from '../components/table.tsx'
+import { Code, Plain } from '../components/text.tsx'
 import { apiUrl, change } from '../lib/api.ts'
 import { textOf } from '../lib/form-values.ts'
 import { bytes, dash, duration } from '../lib/format.ts'
@@ -38,30 +38,23 @@ function columnsOf(owner: Owner): readonly Column<Config>[] {
       cell: ({ source }) =>
         source === owner.ownSource ? <Badge tone="info">{source}</Badge> : source,
     },
-    {
-      title: 'Actions',
-      look: 'actions',
-      cell: config =>
+    actionsColumn(
+      config =>
         !config.isReadOnly && (
-          <ChangeButton
-            look="compact"
-            label={`Edit ${config.name}`}
-            onClick={() => openDialog(<ConfigDialog {...owner} config={config} />)}
-          >
-            Edit
-          </ChangeButton>
+          <RowButton
+            verb="Edit"
+            of={config.name}
+            dialog={<ConfigDialog {...owner} config={config} />}
+          />
         ),
-    },
+    ),
   ]
 }
 
 export function ConfigsTab(owner: Owner) {
   const search = useRoute().query.get('search')?.toLowerCase() ?? ''
   return (
-    <Card>
-      <div class="toolbar">
-        <SearchBox label="Search configs" />
-      </div>
+    <SearchCard label="Search configs">
       <Loaded from={useApi<Configs>(apiUrl(`${owner.path}/configs`))}>
         {({ configs }) => {
           const rows = configs.filter(({ name }) => name.includes(search))
@@ -71,7 +64,7 @@ export function ConfigsTab(owner: Owner) {
           )
         }}
       </Loaded>
-    </Card>
+    </SearchCard>
   )
 }
 
@@ -82,9 +75,7 @@ function Value({ config: { name, value, isSensitive } }: { config: Config }) {
   const isWorthConverting = Number.isSafeInteger(number) && number >= 1000
   return (
     <>
-      <code>
-        <Plain text={value} />
-      </code>{' '}
+      <Code text={value} />{' '}
       {isWorthConverting && format && <span class="muted small nowrap">({format(number)})</span>}
     </>
   )

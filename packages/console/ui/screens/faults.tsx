@@ -10,11 +10,11 @@ import type {
   LeaderChanges,
 } from '../../src/api/faults.ts'
 import type { Overview } from '../../src/api/overview.ts'
-import { ChangeButton } from '../components/button.tsx'
+import { ChangeButton } from '../components/change-button.tsx'
 import { Dialog, openDialog } from '../components/dialog.tsx'
-import { Badge, Card, PageHeader } from '../components/layout.tsx'
+import { Badge, Card, EmptyCard, PageHeader } from '../components/layout.tsx'
 import { Empty, Loaded } from '../components/states.tsx'
-import { type Column, Table } from '../components/table.tsx'
+import { actionsColumn, type Column, Table } from '../components/table.tsx'
 import { showToast } from '../components/toast.tsx'
 import { apiUrl, asError, change, session } from '../lib/api.ts'
 import { timeOfDay } from '../lib/format.ts'
@@ -67,12 +67,9 @@ const columns: readonly Column<FaultyBroker>[] = [
       </span>
     ),
   },
-  {
-    title: 'Actions',
-    look: 'actions',
-    cell: ({ brokerId, actions }) =>
-      actions.map(action => <FaultButton key={action} action={action} brokerId={brokerId} />),
-  },
+  actionsColumn(({ brokerId, actions }) =>
+    actions.map(action => <FaultButton key={action} action={action} brokerId={brokerId} />),
+  ),
 ]
 
 export function FaultsScreen() {
@@ -83,12 +80,10 @@ export function FaultsScreen() {
       {isAvailable ? (
         <FaultControls />
       ) : (
-        <Card>
-          <Empty title="Fault injection is not available">
-            Fault injection works only on a development cluster, such as the cluster that{' '}
-            <code>npm start</code> runs. You also need permission to alter the cluster.
-          </Empty>
-        </Card>
+        <EmptyCard title="Fault injection is not available">
+          Fault injection works only on a development cluster, such as the cluster that{' '}
+          <code>npm start</code> runs. You also need permission to alter the cluster.
+        </EmptyCard>
       )}
     </>
   )

@@ -6,8 +6,8 @@ import { useLayoutEffect } from 'preact/hooks'
 import type { Broker, Health, Overview } from '../../src/api/overview.ts'
 import { DiskUse } from '../components/disk-use.tsx'
 import { Badge, NameLink, PageHeader, Stat, Stats } from '../components/layout.tsx'
-import { Loaded, Notice } from '../components/states.tsx'
-import { Plain } from '../components/text.tsx'
+import { Loaded, Notice, Warning } from '../components/states.tsx'
+import { Code, Plain } from '../components/text.tsx'
 import { apiUrl } from '../lib/api.ts'
 import { count, dateTime, duration, plural } from '../lib/format.ts'
 import { href } from '../lib/route.ts'
@@ -48,10 +48,7 @@ export function OverviewScreen({ isClusterPage = false }: { isClusterPage?: bool
       <PageHeader title={isClusterPage ? 'Cluster' : 'Overview'}>
         {clusterId !== null && (
           <p class="muted small">
-            Cluster{' '}
-            <code>
-              <Plain text={clusterId} />
-            </code>
+            Cluster <Code text={clusterId} />
           </p>
         )}
       </PageHeader>
@@ -63,9 +60,7 @@ export function OverviewScreen({ isClusterPage = false }: { isClusterPage?: bool
             )}
             {!showsCluster && <ClusterProblem health={data.health} />}
             {data.health.warnings?.map(warning => (
-              <Notice key={warning} tone="warn">
-                <Plain text={warning} maxLength={1_000} />
-              </Notice>
+              <Warning key={warning} text={warning} />
             ))}
             {data.mayLackQuorum && <RecoveryOffer />}
             {showsQueues && <QueuesOverview health={data.health} attention={attention} />}

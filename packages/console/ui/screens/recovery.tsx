@@ -2,8 +2,8 @@
 
 import { useState } from 'preact/hooks'
 import type { Recovery, RecoveryRequest } from '../../src/api/operations.ts'
-import { ChangeButton } from '../components/button.tsx'
-import { Dialog, openDialog } from '../components/dialog.tsx'
+import { ChangeButton } from '../components/change-button.tsx'
+import { Dialog } from '../components/dialog.tsx'
 import { Checkbox } from '../components/fields.tsx'
 import { Card } from '../components/layout.tsx'
 import { Loaded, Notice } from '../components/states.tsx'
@@ -22,17 +22,13 @@ const outcomes = {
 
 export function RecoveryOffer() {
   return (
-    <Card title="Loss of quorum">
-      <div class="card-body stack">
-        <p>
-          If the other instances and their disks are gone for good, the cluster can continue from a
-          broker that still runs. Keep its instance running: it may have the last copy of the data.
-        </p>
-        <div class="row">
-          <ChangeButton onClick={() => openDialog(<RecoveryDialog />)}>
-            Review recovery
-          </ChangeButton>
-        </div>
+    <Card title="Loss of quorum" isPadded>
+      <p>
+        If the other instances and their disks are gone for good, the cluster can continue from a
+        broker that still runs. Keep its instance running: it may have the last copy of the data.
+      </p>
+      <div class="row">
+        <ChangeButton dialog={<RecoveryDialog />}>Review recovery</ChangeButton>
       </div>
     </Card>
   )

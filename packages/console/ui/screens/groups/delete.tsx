@@ -4,7 +4,7 @@ import type { GroupDetail, TopicLag } from '../../../src/api/groups.ts'
 import { Dialog } from '../../components/dialog.tsx'
 import { Select } from '../../components/fields.tsx'
 import { Notice } from '../../components/states.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Strong } from '../../components/text.tsx'
 import { apiUrl, change, request } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
 import { plural } from '../../lib/format.ts'
@@ -44,11 +44,8 @@ export function DeleteGroupDialog({ group, shown }: GroupDialogProps) {
       onSubmit={remove}
     >
       <p>
-        This deletes{' '}
-        <strong>
-          <Plain text={groupId} />
-        </strong>{' '}
-        and its offsets{topics ? ` in ${plural(topics, 'topic')}` : ''}.
+        This deletes <Strong text={groupId} /> and its offsets
+        {topics ? ` in ${plural(topics, 'topic')}` : ''}.
       </p>
       {shown.length < group.topicLags.length && (
         <Notice tone="bad">

@@ -3,7 +3,8 @@
 import { useMemo } from 'preact/hooks'
 import type { Page } from '../../../src/api/common.ts'
 import type { GroupDetail, GroupMember, GroupPartition } from '../../../src/api/groups.ts'
-import { Button, ChangeButton } from '../../components/button.tsx'
+import { Button } from '../../components/button.tsx'
+import { ChangeButton } from '../../components/change-button.tsx'
 import { Chart } from '../../components/chart.tsx'
 import { openDialog } from '../../components/dialog.tsx'
 import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
@@ -16,11 +17,12 @@ import {
   Stats,
   Tabs,
   tabOf,
+  topicAndPartition,
 } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
-import { Empty, Loaded, Notice } from '../../components/states.tsx'
+import { Empty, Loaded, Notice, Warning } from '../../components/states.tsx'
 import type { Column } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Code, Plain } from '../../components/text.tsx'
 import { apiUrl, session } from '../../lib/api.ts'
 import { bounded, count, dash } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
@@ -80,17 +82,11 @@ function Actions({ group }: { group: GroupDetail }) {
         {session.value?.isReadOnly ? 'Preview a reset' : 'Reset offsets'}
       </Button>
       {shown.length > 0 && (
-        <ChangeButton
-          look="danger"
-          onClick={() => openDialog(<DeleteOffsetsDialog group={group} shown={shown} />)}
-        >
+        <ChangeButton look="danger" dialog={<DeleteOffsetsDialog group={group} shown={shown} />}>
           Delete offsets
         </ChangeButton>
       )}
-      <ChangeButton
-        look="danger"
-        onClick={() => openDialog(<DeleteGroupDialog group={group} shown={shown} />)}
-      >
+      <ChangeButton look="danger" dialog={<DeleteGroupDialog group={group} shown={shown} />}>
         Delete
       </ChangeButton>
     </>
@@ -102,11 +98,7 @@ function Summary({ group }: { group: GroupDetail }) {
   return (
     <>
       {finding && <Notice tone={finding.tone}>{finding.detail}.</Notice>}
-      {group.error !== null && (
-        <Notice tone="warn">
-          <Plain text={group.error} maxLength={1_000} />
-        </Notice>
-      )}
+      {group.error !== null && <Warning text={group.error} />}
       <Stats>
         <Stat label="Total lag">{bounded(group.lag, group.isUpperBound)}</Stat>
         <Stat label="Members">{count(group.members)}</Stat>
@@ -141,13 +133,7 @@ function LagChart({ history }: { history: GroupDetail['history'] }) {
 }
 
 const partitionColumns: readonly Column<GroupPartition>[] = [
-  {
-    title: 'Topic',
-    sort: 'topic',
-    look: 'name',
-    cell: p => <NameLink to="topics" name={p.topic} />,
-  },
-  { title: 'Partition', look: 'number', cell: ({ partition }) => partition },
+  ...topicAndPartition,
   {
     title: 'Offset',
     look: 'number',
@@ -208,9 +194,7 @@ const memberColumns: readonly Column<GroupMember>[] = [
     look: 'name',
     cell: ({ memberId, instanceId }) => (
       <>
-        <code>
-          <Plain text={memberId} maxLength={100} />
-        </code>
+        <Code text={memberId} maxLength={100} />
         {instanceId !== null && (
           <p class="muted small">
             <Badge tone="neutral">static</Badge> <Plain text={instanceId} maxLength={100} />

@@ -9,7 +9,7 @@ import type {
   ResetRequest,
 } from '../../../src/api/groups.ts'
 import { Button } from '../../components/button.tsx'
-import { Input, Select } from '../../components/fields.tsx'
+import { Input, Select, TimeInput } from '../../components/fields.tsx'
 import { PreviewedDialog, PreviewTable } from '../../components/previewed.tsx'
 import { Notice } from '../../components/states.tsx'
 import type { Column } from '../../components/table.tsx'
@@ -71,9 +71,7 @@ export function ResetDialog({ group: { groupId }, shown }: GroupDialogProps) {
         />
         <Input label="Partitions" name="partitions" placeholder="All, or 0, 3, 7" />
         <Select label="Reset to" options={targets} value={target} onChange={setTarget} />
-        {target === 'time' && (
-          <Input label="Local time" name="value" type="datetime-local" step={1} required />
-        )}
+        {target === 'time' && <TimeInput name="value" />}
         {target === 'offset' && <Input label="Offset" name="value" pattern="[0-9]+" required />}
       </div>
       <datalist id={listId}>

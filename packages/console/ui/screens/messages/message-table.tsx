@@ -8,7 +8,7 @@ import { CopyButton } from '../../components/copy-button.tsx'
 import { Badge } from '../../components/layout.tsx'
 import { ErrorNotice, Notice } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
-import { CodeBlock, Plain, RowProblem } from '../../components/text.tsx'
+import { Code, CodeBlock, Plain, RowProblem } from '../../components/text.tsx'
 import { apiUrl, asError, request, withKey } from '../../lib/api.ts'
 import { bytes, count, dash, sentence, timestamp } from '../../lib/format.ts'
 import { hexDump, indentJson } from '../../lib/payload-text.ts'
@@ -116,9 +116,7 @@ function Preview({
         </span>
       )}
       {ambiguity && <span class="tag">ambiguous</span>}
-      <code>
-        <Plain text={format === 'json' ? shownValue(text).text : text} maxLength={maxLength} />
-      </code>
+      <Code text={format === 'json' ? shownValue(text).text : text} maxLength={maxLength} />
     </>
   )
 }

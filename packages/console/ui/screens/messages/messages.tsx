@@ -3,7 +3,7 @@
 
 import type { Topic } from '../../../src/api/topics.ts'
 import { Button } from '../../components/button.tsx'
-import { Checkbox, Input, Select } from '../../components/fields.tsx'
+import { Checkbox, Input, Select, TimeInput } from '../../components/fields.tsx'
 import { Card } from '../../components/layout.tsx'
 import { SearchBox } from '../../components/paged-list.tsx'
 import { Empty } from '../../components/states.tsx'
@@ -127,14 +127,7 @@ function StartForm({ from }: { from: 'offset' | 'time' }) {
       {from === 'offset' ? (
         <Input label="Offset" name={from} pattern="[0-9]+" required defaultValue={given ?? ''} />
       ) : (
-        <Input
-          label="Local time"
-          name={from}
-          type="datetime-local"
-          step={1}
-          required
-          defaultValue={local}
-        />
+        <TimeInput name={from} defaultValue={local} />
       )}
       <button type="submit" class="button">
         Go

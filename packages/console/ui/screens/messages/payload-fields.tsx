@@ -5,19 +5,17 @@ import type { Format, PayloadInput } from '../../../src/api/messages.ts'
 import type { SchemaExample, SubjectNames } from '../../../src/api/schemas.ts'
 import { Button } from '../../components/button.tsx'
 import { Input, Select, TextArea } from '../../components/fields.tsx'
-import { ErrorNotice, Notice } from '../../components/states.tsx'
-import { Plain } from '../../components/text.tsx'
+import { ErrorNotice, Warning } from '../../components/states.tsx'
 import { apiUrl } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
 import { indentJson } from '../../lib/payload-text.ts'
 import { useApi } from '../../lib/use-api.ts'
+import { typeLabels } from '../schemas/schemas.tsx'
 
 type Part = 'key' | 'value'
 type Choice = Format | 'schema' | 'tombstone'
 
 const labels = { key: 'Key', value: 'Value' } as const
-
-const typeLabels = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' } as const
 
 const hints = {
   AVRO: 'Decimals, times and UUIDs are strings, and bytes are in base64.',
@@ -92,9 +90,7 @@ export function PayloadFields({ part, topic, subjects }: PayloadProps) {
       </div>
       {error && <ErrorNotice error={error} onRetry={reload} />}
       {data?.warnings.slice(0, 3).map(warning => (
-        <Notice key={warning} tone="warn">
-          <Plain text={warning} maxLength={1_000} />
-        </Notice>
+        <Warning key={warning} text={warning} />
       ))}
       {!isLine && (
         <TextArea

@@ -4,8 +4,7 @@ import { useEffect, useState } from 'preact/hooks'
 import type { Message, Messages } from '../../../src/api/messages.ts'
 import { Button } from '../../components/button.tsx'
 import { Icon } from '../../components/icon.tsx'
-import { Empty, ErrorNotice, Loading, Notice } from '../../components/states.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Empty, ErrorNotice, Loading, Warning } from '../../components/states.tsx'
 import { apiUrl, asError, request, revision, withKey } from '../../lib/api.ts'
 import { bytes, count, plural } from '../../lib/format.ts'
 import type { Query } from '../../lib/route.ts'
@@ -75,9 +74,7 @@ export function Results({ topic, query, isFiltered }: ResultsProps) {
       {problem}
       <HeldBackNotice text={found.heldBack} />
       {warnings.map(warning => (
-        <Notice key={warning} tone="warn">
-          <Plain text={warning} maxLength={1_000} />
-        </Notice>
+        <Warning key={warning} text={warning} />
       ))}
       {items.length > 0 ? (
         <MessageTable topic={topic} messages={items} />

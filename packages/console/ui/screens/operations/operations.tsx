@@ -10,23 +10,23 @@ import type {
   QuorumReplica,
   Reassignment,
 } from '../../../src/api/operations.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { ChangeButton, RowButton } from '../../components/change-button.tsx'
+import { Dialog } from '../../components/dialog.tsx'
 import {
   Badge,
   Card,
   Meter,
-  NameLink,
   PageHeader,
   Stat,
   Stats,
   Tabs,
   tabOf,
+  topicAndPartition,
 } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
 import { Empty, Loaded } from '../../components/states.tsx'
-import { type Column, Table } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { actionsColumn, type Column, Table } from '../../components/table.tsx'
+import { Plain, Strong } from '../../components/text.tsx'
 import { NothingListed } from '../../components/visibility.tsx'
 import { apiUrl, change } from '../../lib/api.ts'
 import { age, bytes, count, dash, duration } from '../../lib/format.ts'
@@ -100,34 +100,19 @@ function QuorumTab() {
   )
 }
 
+const changeTones = { adding: 'info', removing: 'warn', '': 'neutral' } as const
+
 const reassignmentColumns: readonly Column<Reassignment>[] = [
-  {
-    title: 'Topic',
-    sort: 'topic',
-    look: 'name',
-    cell: r => <NameLink to="topics" name={r.topic} />,
-  },
-  { title: 'Partition', look: 'number', cell: ({ partition }) => partition },
+  ...topicAndPartition,
   {
     title: 'Replicas',
     cell: ({ replicas, adding, removing }) => (
       <span class="chips">
         {replicas.map(id => {
-          if (adding.includes(id))
-            return (
-              <Badge key={id} tone="info">
-                adding {id}
-              </Badge>
-            )
-          if (removing.includes(id))
-            return (
-              <Badge key={id} tone="warn">
-                removing {id}
-              </Badge>
-            )
+          const change = adding.includes(id) ? 'adding' : removing.includes(id) ? 'removing' : ''
           return (
-            <Badge key={id} tone="neutral">
-              {id}
+            <Badge key={id} tone={changeTones[change]}>
+              {`${change} ${id}`.trim()}
             </Badge>
           )
         })}
@@ -150,19 +135,14 @@ const reassignmentColumns: readonly Column<Reassignment>[] = [
         </span>
       ),
   },
-  {
-    title: 'Actions',
-    look: 'actions',
-    cell: ({ topic, partition }) => (
-      <ChangeButton
-        look="compact danger"
-        label={`Cancel the reassignment of ${topic}-${partition}`}
-        onClick={() => openDialog(<CancelDialog topic={topic} partition={partition} />)}
-      >
-        Cancel
-      </ChangeButton>
-    ),
-  },
+  actionsColumn(({ topic, partition }) => (
+    <RowButton
+      verb="Cancel"
+      of={`the reassignment of ${topic}-${partition}`}
+      isDanger
+      dialog={<CancelDialog topic={topic} partition={partition} />}
+    />
+  )),
 ]
 
 function ReassignmentsTab() {
@@ -180,7 +160,7 @@ function ReassignmentsTab() {
         </Empty>
       }
     >
-      <ChangeButton look="push" icon="plus" onClick={() => openDialog(<ReassignDialog />)}>
+      <ChangeButton look="push" icon="plus" dialog={<ReassignDialog />}>
         Reassign partitions
       </ChangeButton>
     </PagedList>
@@ -232,19 +212,14 @@ const transactionColumns: readonly Column<OpenTransaction>[] = [
       return `${partitions.join(', ')}${more > 0 ? ` and ${count(more)} more` : ''}`
     },
   },
-  {
-    title: 'Actions',
-    look: 'actions',
-    cell: ({ transactionalId }) => (
-      <ChangeButton
-        look="compact danger"
-        label={`Abort ${visible(transactionalId)}`}
-        onClick={() => openDialog(<AbortDialog transactionalId={transactionalId} />)}
-      >
-        Abort
-      </ChangeButton>
-    ),
-  },
+  actionsColumn(({ transactionalId }) => (
+    <RowButton
+      verb="Abort"
+      of={visible(transactionalId)}
+      isDanger
+      dialog={<AbortDialog transactionalId={transactionalId} />}
+    />
+  )),
 ]
 
 function TransactionsTab() {
@@ -277,11 +252,8 @@ function AbortDialog(transaction: AbortRequest) {
   return (
     <Dialog title="Abort the transaction?" action="Abort" isDestructive onSubmit={abort}>
       <p>
-        The records of the open transaction of{' '}
-        <strong>
-          <Plain text={transaction.transactionalId} />
-        </strong>{' '}
-        are discarded. Its producer is fenced, and must be restarted.
+        The records of the open transaction of <Strong text={transaction.transactionalId} /> are
+        discarded. Its producer is fenced, and must be restarted.
       </p>
     </Dialog>
   )

@@ -3,13 +3,13 @@
 import { useState } from 'preact/hooks'
 import type { Page } from '../../../src/api/common.ts'
 import type { AlterQuotaRequest, Quota, QuotaEntity } from '../../../src/api/quotas.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { ChangeButton, RowButton } from '../../components/change-button.tsx'
+import { Dialog } from '../../components/dialog.tsx'
 import { Input, Select } from '../../components/fields.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
 import { Empty } from '../../components/states.tsx'
-import type { Column } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { actionsColumn, type Column } from '../../components/table.tsx'
+import { Plain, Strong } from '../../components/text.tsx'
 import { apiUrl, change } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
 import { bytes, dash } from '../../lib/format.ts'
@@ -75,28 +75,21 @@ const columns: readonly Column<Quota>[] = [
     look: 'number',
     cell: (quota: Quota) => (quota.limits[name] === undefined ? dash : show(quota.limits[name])),
   })),
-  {
-    title: 'Actions',
-    look: 'actions',
-    cell: quota => (
-      <>
-        <ChangeButton
-          look="compact"
-          label={`Edit the quota of ${visible(describe(quota.entity))}`}
-          onClick={() => openDialog(<QuotaDialog quota={quota} />)}
-        >
-          Edit
-        </ChangeButton>
-        <ChangeButton
-          look="compact danger"
-          label={`Delete the quota of ${visible(describe(quota.entity))}`}
-          onClick={() => openDialog(<DeleteQuotaDialog quota={quota} />)}
-        >
-          Delete
-        </ChangeButton>
-      </>
-    ),
-  },
+  actionsColumn(quota => (
+    <>
+      <RowButton
+        verb="Edit"
+        of={`the quota of ${visible(describe(quota.entity))}`}
+        dialog={<QuotaDialog quota={quota} />}
+      />
+      <RowButton
+        verb="Delete"
+        of={`the quota of ${visible(describe(quota.entity))}`}
+        isDanger
+        dialog={<DeleteQuotaDialog quota={quota} />}
+      />
+    </>
+  )),
 ]
 
 export function QuotasTab() {
@@ -113,7 +106,7 @@ export function QuotasTab() {
         </Empty>
       }
     >
-      <ChangeButton look="push" icon="plus" onClick={() => openDialog(<QuotaDialog />)}>
+      <ChangeButton look="push" icon="plus" dialog={<QuotaDialog />}>
         Add quota
       </ChangeButton>
     </PagedList>
@@ -194,11 +187,8 @@ function DeleteQuotaDialog({ quota: { entity } }: { quota: Quota }) {
   return (
     <Dialog title="Delete quota?" action="Delete" isDestructive onSubmit={remove}>
       <p>
-        This removes all limits of{' '}
-        <strong>
-          <Plain text={describe(entity)} />
-        </strong>
-        . A less specific quota then applies, if there is one.
+        This removes all limits of <Strong text={describe(entity)} />. A less specific quota then
+        applies, if there is one.
       </p>
     </Dialog>
   )

@@ -7,8 +7,7 @@ import type {
   StartReassignmentRequest,
 } from '../../../src/api/operations.ts'
 import type { Overview } from '../../../src/api/overview.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { openDialog } from '../../components/dialog.tsx'
+import { RowButton } from '../../components/change-button.tsx'
 import { Input, Select } from '../../components/fields.tsx'
 import { PreviewedDialog, PreviewTable } from '../../components/previewed.tsx'
 import { Notice } from '../../components/states.tsx'
@@ -34,13 +33,11 @@ interface Placed {
 
 export function MoveButton(placed: Placed) {
   return (
-    <ChangeButton
-      look="compact"
-      label={`Move ${placed.topic}-${placed.partition}`}
-      onClick={() => openDialog(<ReassignDialog {...placed} />)}
-    >
-      Move
-    </ChangeButton>
+    <RowButton
+      verb="Move"
+      of={`${placed.topic}-${placed.partition}`}
+      dialog={<ReassignDialog {...placed} />}
+    />
   )
 }
 

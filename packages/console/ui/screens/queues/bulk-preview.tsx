@@ -2,7 +2,7 @@
 
 import type { JobCount } from '../../../src/api/bulk-jobs.ts'
 import { Notice } from '../../components/states.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Code, Plain } from '../../components/text.tsx'
 import { count, plural } from '../../lib/format.ts'
 
 const maxErrors = 5
@@ -15,9 +15,7 @@ export function MatchedErrors({ errors }: Pick<JobCount, 'errors'>) {
       {shown.map(group => (
         <li key={group.id}>
           <strong>{count(group.count)}</strong> with{' '}
-          <code>
-            <Plain text={group.pattern || 'no message'} maxLength={700} />
-          </code>
+          <Code text={group.pattern || 'no message'} maxLength={700} />
         </li>
       ))}
       {errors.length > maxErrors && <li>and {plural(errors.length - maxErrors, 'other error')}</li>}

@@ -1,11 +1,11 @@
 // Finds a job by its id, in whichever queue it is.
 
 import type { FoundJob } from '../../../src/api/across-queues.ts'
-import { Card, NameLink } from '../../components/layout.tsx'
-import { SearchBox } from '../../components/paged-list.tsx'
+import { NameLink } from '../../components/layout.tsx'
+import { SearchCard } from '../../components/paged-list.tsx'
 import { Empty } from '../../components/states.tsx'
 import type { Column } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Plain, TextLink } from '../../components/text.tsx'
 import { dateTime } from '../../lib/format.ts'
 import { useRoute } from '../../lib/router.ts'
 import { AcrossQueuesTable } from './across-queues.tsx'
@@ -15,11 +15,7 @@ const columns: readonly Column<FoundJob & { queue: string }>[] = [
   {
     title: 'Id',
     look: 'clip',
-    cell: ({ queue, id }) => (
-      <a href={jobHref({ queue, id })}>
-        <Plain text={id} />
-      </a>
-    ),
+    cell: ({ queue, id }) => <TextLink href={jobHref({ queue, id })} text={id} />,
   },
   { title: 'Queue', look: 'name', cell: ({ queue }) => <NameLink to="queues" name={queue} /> },
   { title: 'Name', look: 'clip', cell: ({ name }) => <Plain text={name} /> },
@@ -37,10 +33,7 @@ export function FindJob() {
     </Empty>
   )
   return (
-    <Card>
-      <div class="toolbar">
-        <SearchBox label="Job id" />
-      </div>
+    <SearchCard label="Job id">
       {id === '' ? (
         <Empty title="Enter the id of a job">It is looked up in all queues.</Empty>
       ) : (
@@ -53,6 +46,6 @@ export function FindJob() {
           empty={empty}
         />
       )}
-    </Card>
+    </SearchCard>
   )
 }

@@ -1,11 +1,10 @@
 // The columns of a list of jobs.
 
 import type { ListedJob } from '../../../src/api/jobs.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { openDialog } from '../../components/dialog.tsx'
+import { RowButton } from '../../components/change-button.tsx'
 import { Badge } from '../../components/layout.tsx'
-import type { Column } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { actionsColumn, type Column } from '../../components/table.tsx'
+import { Plain, TextLink } from '../../components/text.tsx'
 import { count, dash, dateTime, firstLine } from '../../lib/format.ts'
 import { type Route, withQuery } from '../../lib/route.ts'
 import { visible } from '../../lib/visible.ts'
@@ -40,9 +39,11 @@ export function columnsOf(
   const { state } = shown
   const filterLink = (field: 'name' | 'group', text: string | null) =>
     text ? (
-      <a href={withQuery(route, { [field]: text, cursor: undefined, open: undefined })}>
-        <Plain text={text} maxLength={80} />
-      </a>
+      <TextLink
+        href={withQuery(route, { [field]: text, cursor: undefined, open: undefined })}
+        text={text}
+        maxLength={80}
+      />
     ) : (
       dash
     )
@@ -90,7 +91,7 @@ export function columnsOf(
       cell: job => count(attemptsOf(job, shown.isBullmq)),
     },
     state !== 'suspended' && lastColumn(state, jobs),
-    { title: 'Actions', look: 'actions', cell: job => <MainAction shown={shown} job={job} /> },
+    actionsColumn(job => <MainAction shown={shown} job={job} />),
   ]
   return columns.filter(column => column !== false)
 }
@@ -153,13 +154,5 @@ function MainAction({ shown, job }: { shown: Shown; job: ListedJob }) {
     return <CancelDialog queue={queue} job={job} isStore isBullmq={isBullmq} />
   }
   const { verb } = bulkActions[action]
-  return (
-    <ChangeButton
-      look="compact"
-      label={`${verb} ${visible(id)}`}
-      onClick={() => openDialog(dialog())}
-    >
-      {verb}
-    </ChangeButton>
-  )
+  return <RowButton verb={verb} of={visible(id)} dialog={dialog()} />
 }

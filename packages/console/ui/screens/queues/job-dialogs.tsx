@@ -6,7 +6,7 @@ import type { CancelRequest, QueueDetail } from '../../../src/api/queues.ts'
 import { Dialog } from '../../components/dialog.tsx'
 import { Checkbox, Input, TextArea } from '../../components/fields.tsx'
 import { Notice } from '../../components/states.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Plain, Strong } from '../../components/text.tsx'
 import { change, queueUrl, request } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
 import { count, dateTime } from '../../lib/format.ts'
@@ -259,10 +259,7 @@ export function PauseEffect(
 function JobName({ job: { id, name } }: { job: Named }) {
   return (
     <>
-      <strong>
-        <Plain text={name} maxLength={80} />
-      </strong>{' '}
-      (<Plain text={id} maxLength={80} />)
+      <Strong text={name} maxLength={80} /> (<Plain text={id} maxLength={80} />)
     </>
   )
 }

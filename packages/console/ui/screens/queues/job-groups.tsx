@@ -2,17 +2,17 @@
 
 import type { JobGroup, JobGroupPage, JobGroupRequest } from '../../../src/api/jobs.ts'
 import type { QueueSettings } from '../../../src/api/queues.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { ChangeButton, RowButton } from '../../components/change-button.tsx'
+import { Dialog } from '../../components/dialog.tsx'
 import { Input, Select } from '../../components/fields.tsx'
-import { Badge, Card } from '../../components/layout.tsx'
-import { CursorPager, SearchBox } from '../../components/paged-list.tsx'
-import { Empty, Loaded } from '../../components/states.tsx'
-import { type Column, Table } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Badge } from '../../components/layout.tsx'
+import { CursorList, SearchCard } from '../../components/paged-list.tsx'
+import { Empty } from '../../components/states.tsx'
+import { actionsColumn, type Column } from '../../components/table.tsx'
+import { Plain, Strong, TextLink } from '../../components/text.tsx'
 import { change, queueUrl } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
-import { count, dash, plural } from '../../lib/format.ts'
+import { count, dash } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
 import { useRoute } from '../../lib/router.ts'
 import { useApi } from '../../lib/use-api.ts'
@@ -32,36 +32,26 @@ export function JobGroups({ queue, settings }: { queue: string; settings: QueueS
   const { search: id, cursor } = Object.fromEntries(useRoute().query)
   const groups = useApi<JobGroupPage>(queueUrl(queue, '/groups', { id, cursor }))
   const noun = settings?.ordered ? 'key' : 'tenant'
+  const tools = (
+    <ChangeButton look="push" dialog={<GroupDialog queue={queue} />}>
+      Set limits of a {noun}
+    </ChangeButton>
+  )
   return (
-    <Card>
-      <div class="toolbar">
-        <SearchBox label={`Find a ${noun} by its exact id`} />
-        <ChangeButton look="push" onClick={() => openDialog(<GroupDialog queue={queue} />)}>
-          Set limits of a {noun}
-        </ChangeButton>
-      </div>
-      <Loaded from={groups}>
-        {({ items, cursor: next }) => (
-          <>
-            {items.length === 0 ? (
-              <Empty title={`No ${noun}s`}>
-                A {noun} is listed while it has waiting or running jobs, or limits of its own.
-              </Empty>
-            ) : (
-              <Table
-                label={settings?.ordered ? 'Keys' : 'Tenants'}
-                columns={columnsOf(queue, settings)}
-                rows={items}
-                rowKey={group => group.id}
-              />
-            )}
-            {(items.length > 0 || next !== null || cursor !== undefined) && (
-              <CursorPager next={next}>{`${plural(items.length, noun)} on this page`}</CursorPager>
-            )}
-          </>
-        )}
-      </Loaded>
-    </Card>
+    <SearchCard label={`Find a ${noun} by its exact id`} tools={tools}>
+      <CursorList
+        from={groups}
+        label={settings?.ordered ? 'Keys' : 'Tenants'}
+        noun={noun}
+        columns={columnsOf(queue, settings)}
+        rowKey={group => group.id}
+        empty={
+          <Empty title={`No ${noun}s`}>
+            A {noun} is listed while it has waiting or running jobs, or limits of its own.
+          </Empty>
+        }
+      />
+    </SearchCard>
   )
 }
 
@@ -76,9 +66,7 @@ function columnsOf(queue: string, settings: QueueSettings | null): readonly Colu
         id === '' ? (
           <i class="muted">jobs without one</i>
         ) : (
-          <a href={href(['queues', queue], { group: id })}>
-            <Plain text={id} maxLength={120} />
-          </a>
+          <TextLink href={href(['queues', queue], { group: id })} text={id} maxLength={120} />
         ),
     },
     {
@@ -106,20 +94,16 @@ function columnsOf(queue: string, settings: QueueSettings | null): readonly Colu
       cell: ({ id, limiter }) =>
         id === '' ? dash : limit(limiter, settings?.groups?.limiter, rateText),
     },
-    {
-      title: 'Actions',
-      look: 'actions',
-      cell: group =>
+    actionsColumn(
+      group =>
         group.id !== '' && (
-          <ChangeButton
-            look="compact"
-            label={`Edit ${visible(group.id)}`}
-            onClick={() => openDialog(<GroupDialog queue={queue} group={group} />)}
-          >
-            Edit
-          </ChangeButton>
+          <RowButton
+            verb="Edit"
+            of={visible(group.id)}
+            dialog={<GroupDialog queue={queue} group={group} />}
+          />
         ),
-    },
+    ),
   ]
 }
 
@@ -138,11 +122,8 @@ export function PauseGroupButton({ queue, id, noun }: Record<'queue' | 'id' | 'n
   const dialog = (
     <Dialog title={`${verb} this ${noun}?`} action={verb} onSubmit={submit}>
       <p>
-        This applies to all jobs of the {noun}{' '}
-        <strong>
-          <Plain text={id} maxLength={80} />
-        </strong>
-        , and to no others.
+        This applies to all jobs of the {noun} <Strong text={id} maxLength={80} />, and to no
+        others.
       </p>
       <PauseEffect isPaused={!paused} waiting={waiting} active={active} />
     </Dialog>
@@ -151,7 +132,7 @@ export function PauseGroupButton({ queue, id, noun }: Record<'queue' | 'id' | 'n
     <ChangeButton
       icon={paused ? 'play' : 'pause'}
       disabled={data === undefined || isLoading}
-      onClick={() => openDialog(dialog)}
+      dialog={dialog}
     >
       {verb} {noun}
     </ChangeButton>

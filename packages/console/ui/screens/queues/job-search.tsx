@@ -5,7 +5,8 @@ import { useEffect, useState } from 'preact/hooks'
 import type { BulkAction } from '../../../src/api/bulk-jobs.ts'
 import type { JobPage, ListedJob } from '../../../src/api/jobs.ts'
 import type { QueueDetail, StoredJobState } from '../../../src/api/queues.ts'
-import { Button, ChangeButton } from '../../components/button.tsx'
+import { Button } from '../../components/button.tsx'
+import { ChangeButton } from '../../components/change-button.tsx'
 import { openDialog } from '../../components/dialog.tsx'
 import { Checkbox } from '../../components/fields.tsx'
 import { Card } from '../../components/layout.tsx'
@@ -197,7 +198,7 @@ function Actions({ shown, items, isStale, selected, select }: ActionsProps) {
             key={action}
             look={action === 'remove' ? 'compact danger' : 'compact'}
             disabled={isStale}
-            onClick={() => openDialog(<BulkDialog shown={target} action={action} />)}
+            dialog={<BulkDialog shown={target} action={action} />}
           >
             {bulkActions[action].verb} {which}
           </ChangeButton>

@@ -2,12 +2,11 @@
 
 import type { ComponentChildren, VNode } from 'preact'
 import type { Attempt, JobDetail } from '../../../src/api/jobs.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { openDialog } from '../../components/dialog.tsx'
+import { ChangeButton } from '../../components/change-button.tsx'
 import { Card, Facts, PageHeader } from '../../components/layout.tsx'
 import { Loaded } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
-import { CodeBlock, Plain } from '../../components/text.tsx'
+import { CodeBlock, Plain, TextLink } from '../../components/text.tsx'
 import { queueUrl } from '../../lib/api.ts'
 import { count, duration, firstLine, timestamp } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
@@ -53,14 +52,12 @@ export function JobScreen({ queue, id }: { queue: string; id: string }) {
                   <Facts facts={factsOf(queue, job)} />
                 </div>
               </Card>
-              <Card>
-                <div class="card-body stack">
-                  <DataBlock title="Payload" data={job.data} problem={job.dataError} />
-                  <DataBlock title="Headers" data={job.headers} />
-                  <DataBlock title="Progress" data={job.progress} />
-                  <DataBlock title="Result" data={job.result} />
-                  <DataBlock title="BullMQ options" data={job.bullmq?.options ?? null} />
-                </div>
+              <Card isPadded>
+                <DataBlock title="Payload" data={job.data} problem={job.dataError} />
+                <DataBlock title="Headers" data={job.headers} />
+                <DataBlock title="Progress" data={job.progress} />
+                <DataBlock title="Result" data={job.result} />
+                <DataBlock title="BullMQ options" data={job.bullmq?.options ?? null} />
               </Card>
             </div>
             {isFailing(job) && (
@@ -89,7 +86,7 @@ function Actions(props: { queue: string; job: JobDetail }) {
   const hasSteps = job.steps.length > 0 || job.undo !== undefined
   const hasChildren = job.steps.some(({ kind }) => kind === 'invoke')
   const button = (label: string, dialog: VNode, look = '') => (
-    <ChangeButton look={look} onClick={() => openDialog(dialog)}>
+    <ChangeButton look={look} dialog={dialog}>
       {label}
     </ChangeButton>
   )
@@ -133,15 +130,11 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
     ),
     Name: <Plain text={job.name} />,
     'Calls onFailure for': failureOf !== undefined && (
-      <a href={jobHref({ queue, id: failureOf })}>
-        <Plain text={failureOf} />
-      </a>
+      <TextLink href={jobHref({ queue, id: failureOf })} text={failureOf} />
     ),
     Offset: job.event !== undefined && <EventLink {...job.event} />,
     'Tenant or key': group !== null && (
-      <a href={href(['queues', queue], { group })}>
-        <Plain text={group} />
-      </a>
+      <TextLink href={href(['queues', queue], { group })} text={group} />
     ),
     Version: job.version !== undefined && `${job.version}${job.minWorkerVersion ? '' : tooNew}`,
     'Lowest worker version':
@@ -211,18 +204,16 @@ function Attempts({ attempts }: { attempts: readonly Attempt[] }) {
 
 function Output({ parts, isTruncated }: JobDetail['output']) {
   return (
-    <Card title="Output">
-      <div class="card-body stack">
-        {parts.map(({ attempt, step, text }) => (
-          <div class="payload" key={`${attempt} ${step}`}>
-            <h3>
-              <Plain text={`Attempt ${attempt}${step === null ? '' : `, step ${step}`}`} />
-            </h3>
-            <CodeBlock label={`Output of attempt ${attempt}`} text={text} />
-          </div>
-        ))}
-        {isTruncated && <p class="muted small">The output is too long to show in full.</p>}
-      </div>
+    <Card title="Output" isPadded>
+      {parts.map(({ attempt, step, text }) => (
+        <div class="payload" key={`${attempt} ${step}`}>
+          <h3>
+            <Plain text={`Attempt ${attempt}${step === null ? '' : `, step ${step}`}`} />
+          </h3>
+          <CodeBlock label={`Output of attempt ${attempt}`} text={text} />
+        </div>
+      ))}
+      {isTruncated && <p class="muted small">The output is too long to show in full.</p>}
     </Card>
   )
 }

@@ -1,11 +1,11 @@
 // Lists the waiting jobs of a queue on Apache Kafka.
 
 import type { Job, JobList } from '../../../src/api/queues.ts'
-import { Button, ChangeButton } from '../../components/button.tsx'
-import { openDialog } from '../../components/dialog.tsx'
+import { Button } from '../../components/button.tsx'
+import { RowButton } from '../../components/change-button.tsx'
 import { Card, Facts } from '../../components/layout.tsx'
 import { Empty, Loaded } from '../../components/states.tsx'
-import { type Column, Table } from '../../components/table.tsx'
+import { actionsColumn, type Column, Table } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
 import { queueUrl } from '../../lib/api.ts'
 import { dateTime, plural } from '../../lib/format.ts'
@@ -20,21 +20,18 @@ export const maxListed = 500
 const defaultListed = 50
 
 function columnsOf(queue: string): readonly Column<Job>[] {
-  const ask = (job: Job): void => openDialog(<CancelDialog queue={queue} job={job} />)
   return [
     { title: 'Name', look: 'clip', cell: ({ name }) => <Plain text={name} maxLength={80} /> },
     { title: 'Id', look: 'clip muted', cell: ({ id }) => codeLine(id) },
     { title: 'Added', look: 'nowrap muted small', cell: ({ time }) => dateTime(time) },
     { title: 'Payload', look: 'fill', cell: ({ data }) => codeLine(data?.text) },
-    {
-      title: 'Actions',
-      look: 'actions',
-      cell: job => (
-        <ChangeButton look="compact" label={`Cancel ${visible(job.id)}`} onClick={() => ask(job)}>
-          Cancel
-        </ChangeButton>
-      ),
-    },
+    actionsColumn(job => (
+      <RowButton
+        verb="Cancel"
+        of={visible(job.id)}
+        dialog={<CancelDialog queue={queue} job={job} />}
+      />
+    )),
   ]
 }
 

@@ -7,8 +7,8 @@ import type {
 } from '../../../src/api/queue-statistics.ts'
 import { Chart } from '../../components/chart.tsx'
 import { Select } from '../../components/fields.tsx'
-import { Card } from '../../components/layout.tsx'
-import { Empty, Loaded } from '../../components/states.tsx'
+import { Card, EmptyCard } from '../../components/layout.tsx'
+import { Loaded } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
 import { queueUrl } from '../../lib/api.ts'
@@ -69,20 +69,16 @@ export function QueueCharts({ queue }: { queue: string }) {
           statistics?.all.points.some(point => point !== null) ? (
             <>
               {chosenName !== undefined && chosen === undefined ? (
-                <Card>
-                  <Empty title="No figures for this name">
-                    It has had no job in this period, or is counted under {otherNames}.
-                  </Empty>
-                </Card>
+                <EmptyCard title="No figures for this name">
+                  It has had no job in this period, or is counted under {otherNames}.
+                </EmptyCard>
               ) : (
                 <Charts statistics={statistics} chosen={chosen} />
               )}
               {names.length > 0 && <Names names={names} />}
             </>
           ) : (
-            <Card>
-              <Empty title="No figures yet">The charts begin with the next job.</Empty>
-            </Card>
+            <EmptyCard title="No figures yet">The charts begin with the next job.</EmptyCard>
           )
         }
       </Loaded>

@@ -1,13 +1,12 @@
 // The page of one queue: its jobs by state, its tenants, schedulers, workers and settings.
 
 import type { LastFailure, QueueDetail, StoreState } from '../../../src/api/queues.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { openDialog } from '../../components/dialog.tsx'
+import { ChangeButton } from '../../components/change-button.tsx'
 import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
 import { Badge, Card, PageHeader, Stat, Stats, Tabs, tabOf } from '../../components/layout.tsx'
-import { Empty, Loaded, Notice } from '../../components/states.tsx'
+import { Empty, Loaded, Notice, Warning } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Code, Plain } from '../../components/text.tsx'
 import { queueUrl } from '../../lib/api.ts'
 import { age, count, firstLine, sentence } from '../../lib/format.ts'
 import { useRoute } from '../../lib/router.ts'
@@ -70,7 +69,7 @@ function PauseButton({ queue }: { queue: QueueDetail }) {
   return (
     <ChangeButton
       icon={isPaused ? 'play' : 'pause'}
-      onClick={() => openDialog(<PauseDialog queue={queue} isPaused={!isPaused} />)}
+      dialog={<PauseDialog queue={queue} isPaused={!isPaused} />}
     >
       {isPaused ? 'Resume queue' : 'Pause queue'}
     </ChangeButton>
@@ -133,11 +132,7 @@ function Summary({ queue }: { queue: QueueDetail }) {
     ![store?.unhandled, store?.held].some(each => each && text.startsWith(each.text))
   return (
     <>
-      {error !== null && (
-        <Notice tone="warn">
-          <Plain text={error} maxLength={1_000} />
-        </Notice>
-      )}
+      {error !== null && <Warning text={error} />}
       {queue.stuck && !['no_handler', 'replay'].includes(queue.stuck.reason) && (
         <StuckNotice stuck={queue.stuck}>
           <HeldJobLinks queue={queue.name} stuck={queue.stuck} />
@@ -146,9 +141,7 @@ function Summary({ queue }: { queue: QueueDetail }) {
       {store?.unhandled && <UnhandledNotice queue={queue.name} stuck={store.unhandled} />}
       {store?.held && <StuckNotice stuck={store.held} />}
       {queue.warnings?.filter(isNew).map(text => (
-        <Notice key={text} tone="warn">
-          <Plain text={sentence(text)} maxLength={1_000} />
-        </Notice>
+        <Warning key={text} text={sentence(text)} />
       ))}
       <OverdueNotice queue={queue} />
       {isPaused && !queue.stuck && (
@@ -209,13 +202,7 @@ function FailureNotice({ error, time, inARow }: LastFailure) {
     <Notice tone={inARow > 1 ? 'bad' : 'warn'}>
       {inARow > 1 && <strong>The last {count(inARow)} attempts failed. </strong>}
       Last error{time !== null && `, ${age(time)} ago`}:{' '}
-      {error === null ? (
-        'not available'
-      ) : (
-        <code>
-          <Plain text={firstLine(error)} maxLength={500} />
-        </code>
-      )}
+      {error === null ? 'not available' : <Code text={firstLine(error)} maxLength={500} />}
     </Notice>
   )
 }

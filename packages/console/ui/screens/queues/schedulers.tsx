@@ -2,13 +2,13 @@
 
 import type { AllSchedulers, QueueKind } from '../../../src/api/across-queues.ts'
 import type { SchedulerList, SchedulerRequest, SchedulerResponse } from '../../../src/api/queues.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { RowButton } from '../../components/change-button.tsx'
+import { Dialog } from '../../components/dialog.tsx'
 import { Badge, Card, NameLink } from '../../components/layout.tsx'
-import { NoMatches, SearchBox } from '../../components/paged-list.tsx'
+import { NoMatches, SearchCard } from '../../components/paged-list.tsx'
 import { Empty, Loaded } from '../../components/states.tsx'
-import { type Column, Table } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { actionsColumn, type Column, Table } from '../../components/table.tsx'
+import { Plain, Strong } from '../../components/text.tsx'
 import { change, queueUrl } from '../../lib/api.ts'
 import { dateTime, duration } from '../../lib/format.ts'
 import { useRoute } from '../../lib/router.ts'
@@ -68,7 +68,7 @@ const columnsOf = (showsQueue: boolean): readonly Column<Row>[] => [
         `${dateTime(next)} ${localZone(next)}`
       ),
   },
-  { title: 'Actions', look: 'actions', cell: row => <Actions row={row} /> },
+  actionsColumn(row => <Actions row={row} />),
 ]
 
 function NoSchedulers() {
@@ -108,10 +108,7 @@ export function Schedulers({ queue, kind }: { queue: string; kind: QueueKind }) 
 export function SchedulersOfAll() {
   const search = useRoute().query.get('search') ?? undefined
   return (
-    <Card>
-      <div class="toolbar">
-        <SearchBox label="Search schedulers" />
-      </div>
+    <SearchCard label="Search schedulers">
       <AcrossQueuesTable
         path="schedulers"
         query={{ search }}
@@ -119,7 +116,7 @@ export function SchedulersOfAll() {
         columns={columnsOf(true)}
         empty={search ? <NoMatches /> : <NoSchedulers />}
       />
-    </Card>
+    </SearchCard>
   )
 }
 
@@ -142,14 +139,13 @@ function Actions({ row }: { row: Row }) {
   return (
     <>
       {verbsOf(row).map(verb => (
-        <ChangeButton
+        <RowButton
           key={verb}
-          look={verb === 'Remove' ? 'compact danger' : 'compact'}
-          label={`${verb} ${visible(row.id, 80)}`}
-          onClick={() => openDialog(<SchedulerDialog row={row} verb={verb} />)}
-        >
-          {verb}
-        </ChangeButton>
+          verb={verb}
+          of={visible(row.id, 80)}
+          isDanger={verb === 'Remove'}
+          dialog={<SchedulerDialog row={row} verb={verb} />}
+        />
       ))}
     </>
   )
@@ -173,10 +169,7 @@ function SchedulerDialog({ row: { queue, id, declared }, verb }: { row: Row; ver
       onSubmit={submit}
     >
       <p>
-        <strong>
-          <Plain text={id} />
-        </strong>{' '}
-        in queue <Plain text={queue} />
+        <Strong text={id} /> in queue <Plain text={queue} />
       </p>
       <p>
         {effect} {verb === 'Remove' && afterRemoval}

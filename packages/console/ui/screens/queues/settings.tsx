@@ -9,12 +9,12 @@ import type {
   SettingRequest,
   SettingValue,
 } from '../../../src/api/queues.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { ChangeButton, RowButton } from '../../components/change-button.tsx'
+import { Dialog } from '../../components/dialog.tsx'
 import { Input } from '../../components/fields.tsx'
-import { Badge, Card, Facts } from '../../components/layout.tsx'
-import { Empty, Loaded } from '../../components/states.tsx'
-import { type Column, Table } from '../../components/table.tsx'
+import { Badge, Card, EmptyCard, Facts } from '../../components/layout.tsx'
+import { Loaded } from '../../components/states.tsx'
+import { actionsColumn, type Column, Table } from '../../components/table.tsx'
 import { Plain, RowProblem } from '../../components/text.tsx'
 import { change, queueUrl } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
@@ -26,9 +26,9 @@ import * as forms from './setting-forms.ts'
 export function Settings({ queue: { name, settings, store } }: { queue: QueueDetail }) {
   if (settings === null) {
     return (
-      <Card>
-        <Empty title="The settings could not be read">See the notice above for the reason.</Empty>
-      </Card>
+      <EmptyCard title="The settings could not be read">
+        See the notice above for the reason.
+      </EmptyCard>
     )
   }
   const sizes = {
@@ -56,13 +56,11 @@ export function Settings({ queue: { name, settings, store } }: { queue: QueueDet
   return (
     <>
       <Sources queue={name} store={store} />
-      <Card>
-        <div class="card-body stack">
-          <Facts facts={ofBullmq ?? storage} />
-          <p>
-            <a href={href(['topics'], { queue: name })}>Topics of this queue</a>
-          </p>
-        </div>
+      <Card isPadded>
+        <Facts facts={ofBullmq ?? storage} />
+        <p>
+          <a href={href(['topics'], { queue: name })}>Topics of this queue</a>
+        </p>
       </Card>
     </>
   )
@@ -107,16 +105,12 @@ function Sources({ queue, store }: { queue: string; store: QueueDetail['store'] 
     { title: 'Option', look: 'mono nowrap wide-only', cell: ({ name }) => name },
     { title: 'Value', cell: ({ name, value }) => valueText(name, value) },
     { title: 'Source', cell: setting => <Source {...setting} /> },
-    {
-      title: 'Actions',
-      look: 'actions',
-      cell: setting => (
-        <>
-          <Reset queue={queue} setting={setting} />
-          <Change queue={queue} setting={setting} />
-        </>
-      ),
-    },
+    actionsColumn(setting => (
+      <>
+        <Reset queue={queue} setting={setting} />
+        <Change queue={queue} setting={setting} />
+      </>
+    )),
   ]
   return (
     <Card>
@@ -172,11 +166,7 @@ function Change({ queue, setting: { name, value } }: { queue: string; setting: S
       {form.hint && <p class="muted">{form.hint}</p>}
     </Dialog>
   )
-  return (
-    <ChangeButton look="compact" label={`Change ${name}`} onClick={() => openDialog(dialog)}>
-      Change
-    </ChangeButton>
-  )
+  return <RowButton verb="Change" of={name} dialog={dialog} />
 }
 
 function Reset({ queue, setting }: { queue: string; setting: Setting }) {
@@ -203,7 +193,7 @@ function Reset({ queue, setting }: { queue: string; setting: Setting }) {
     </Dialog>
   )
   return (
-    <ChangeButton look="compact" label={title} onClick={() => openDialog(dialog)}>
+    <ChangeButton look="compact" label={title} dialog={dialog}>
       {verb}
     </ChangeButton>
   )

@@ -6,9 +6,9 @@ import type {
   ReplayPreview,
   SubscriptionState,
 } from '../../../src/api/subscriptions.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
-import { Input, Select } from '../../components/fields.tsx'
+import { ChangeButton } from '../../components/change-button.tsx'
+import { Dialog } from '../../components/dialog.tsx'
+import { Select, TimeInput } from '../../components/fields.tsx'
 import { PreviewedDialog } from '../../components/previewed.tsx'
 import { Notice } from '../../components/states.tsx'
 import { Plain } from '../../components/text.tsx'
@@ -20,7 +20,7 @@ import { visible } from '../../lib/visible.ts'
 const starts = { time: 'A time', start: 'The start of the topic' }
 
 export function ReplayButton(props: { queue: string }) {
-  return <ChangeButton onClick={() => openDialog(<ReplayDialog {...props} />)}>Replay</ChangeButton>
+  return <ChangeButton dialog={<ReplayDialog {...props} />}>Replay</ChangeButton>
 }
 
 function ReplayDialog({ queue }: { queue: string }) {
@@ -47,9 +47,7 @@ function ReplayDialog({ queue }: { queue: string }) {
       }}
     >
       <Select label="From" options={starts} value={start} onChange={setStart} />
-      {start === 'time' && (
-        <Input label="Local time" name="time" type="datetime-local" step={1} required />
-      )}
+      {start === 'time' && <TimeInput name="time" />}
     </PreviewedDialog>
   )
 }
@@ -65,7 +63,7 @@ export function PassedOverEvents(state: SubscriptionState) {
   if (state.passedOver === undefined) return null
   const { count: total, due, names } = state.passedOver
   const buttons = (['deliver', 'drop'] as const).map(action => (
-    <ChangeButton key={action} onClick={() => openDialog(<Settle {...state} action={action} />)}>
+    <ChangeButton key={action} dialog={<Settle {...state} action={action} />}>
       {verbs[action]}
     </ChangeButton>
   ))

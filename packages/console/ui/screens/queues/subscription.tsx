@@ -4,7 +4,7 @@ import type { EventPosition } from '../../../src/api/jobs.ts'
 import type { QueueDetail } from '../../../src/api/queues.ts'
 import type { SubscriptionState } from '../../../src/api/subscriptions.ts'
 import { Notice } from '../../components/states.tsx'
-import { Plain } from '../../components/text.tsx'
+import { Plain, TextLink } from '../../components/text.tsx'
 import { queueUrl } from '../../lib/api.ts'
 import { count } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
@@ -31,10 +31,8 @@ export function SubscriptionNotices({
     <>
       <Notice tone={isFull || isStopped ? 'warn' : 'info'}>
         A subscription to the topic{' '}
-        <a href={href(['topics', topic], { tab: 'subscriptions' })}>
-          <Plain text={topic} />
-        </a>
-        . Lag: {count(lag)}, with {count(unread)} still in the topic.
+        <TextLink href={href(['topics', topic], { tab: 'subscriptions' })} text={topic} />. Lag:{' '}
+        {count(lag)}, with {count(unread)} still in the topic.
         {isStopped && " Start its service before the topic's retention ends."}
         {isFull && ' It is full, and reads no further event until some of its jobs finish.'}
       </Notice>

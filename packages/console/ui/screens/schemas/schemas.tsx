@@ -1,11 +1,10 @@
 // The list of the schema registry's subjects.
 
 import type { Subject, SubjectsPage } from '../../../src/api/schemas.ts'
-import { Card, PageHeader } from '../../components/layout.tsx'
+import { EmptyCard, PageHeader } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
-import { Empty } from '../../components/states.tsx'
 import type { Column } from '../../components/table.tsx'
-import { Plain, RowProblem } from '../../components/text.tsx'
+import { Plain, RowProblem, TextLink } from '../../components/text.tsx'
 import { NothingListed } from '../../components/visibility.tsx'
 import { dash } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
@@ -24,9 +23,11 @@ function columnsOf(isById: boolean): readonly Column<Subject>[] {
       look: 'name',
       cell: ({ subject, latest, error }) => (
         <>
-          <a href={href(['schemas', subject], { version: isById && latest?.version })}>
-            <Plain text={subject} maxLength={120} />
-          </a>
+          <TextLink
+            href={href(['schemas', subject], { version: isById && latest?.version })}
+            text={subject}
+            maxLength={120}
+          />
           <RowProblem error={error} />
         </>
       ),
@@ -76,13 +77,11 @@ function NoRegistry() {
   return (
     <>
       <PageHeader title="Schemas" />
-      <Card>
-        <Empty title="The console has no schema registry">
-          Start Klamm's with <code>klamm up --schema-registry-port 8081</code>, or name any registry
-          with <code>klamm console --schema-registry URL</code>. Avro, Protobuf and JSON Schema
-          records are then decoded too.
-        </Empty>
-      </Card>
+      <EmptyCard title="The console has no schema registry">
+        Start Klamm's with <code>klamm up --schema-registry-port 8081</code>, or name any registry
+        with <code>klamm console --schema-registry URL</code>. Avro, Protobuf and JSON Schema
+        records are then decoded too.
+      </EmptyCard>
     </>
   )
 }

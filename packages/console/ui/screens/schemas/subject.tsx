@@ -7,7 +7,7 @@ import { Select } from '../../components/fields.tsx'
 import { Badge, Card, PageHeader, Stat, Stats } from '../../components/layout.tsx'
 import { Loaded, Loading, Notice } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
-import { CodeBlock, Plain } from '../../components/text.tsx'
+import { CodeBlock, Plain, TextLink } from '../../components/text.tsx'
 import { apiUrl } from '../../lib/api.ts'
 import { count } from '../../lib/format.ts'
 import { lineDiff } from '../../lib/line-diff.ts'
@@ -155,9 +155,7 @@ const columns: readonly Column<SchemaReference>[] = [
     title: 'Subject',
     look: 'name',
     cell: ({ subject, version }) => (
-      <a href={href(['schemas', subject], { version })}>
-        <Plain text={subject} maxLength={120} />
-      </a>
+      <TextLink href={href(['schemas', subject], { version })} text={subject} maxLength={120} />
     ),
   },
   { title: 'Version', look: 'number', cell: ({ version }) => version },

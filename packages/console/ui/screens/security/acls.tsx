@@ -2,14 +2,15 @@
 
 import { useState } from 'preact/hooks'
 import type { Acl, AclsPage } from '../../../src/api/security.ts'
-import { Button, ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { Button } from '../../components/button.tsx'
+import { ChangeButton } from '../../components/change-button.tsx'
+import { Dialog } from '../../components/dialog.tsx'
 import { Input, Select } from '../../components/fields.tsx'
 import { Badge } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
 import { Empty, Notice } from '../../components/states.tsx'
-import type { Column } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { actionsColumn, type Column } from '../../components/table.tsx'
+import { Plain, Strong } from '../../components/text.tsx'
 import { apiUrl, change } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
 import { setQuery, useRoute } from '../../lib/router.ts'
@@ -97,19 +98,15 @@ const columns: readonly Column<Acl>[] = [
     ),
   },
   { title: 'Host', look: 'clip', cell: ({ host }) => <Plain text={host} /> },
-  {
-    title: 'Actions',
-    look: 'actions',
-    cell: acl => (
-      <ChangeButton
-        look="compact danger"
-        label={`Delete: ${visible(describe(acl))}`}
-        onClick={() => openDialog(<DeleteAclDialog acl={acl} />)}
-      >
-        Delete
-      </ChangeButton>
-    ),
-  },
+  actionsColumn(acl => (
+    <ChangeButton
+      look="compact danger"
+      label={`Delete: ${visible(describe(acl))}`}
+      dialog={<DeleteAclDialog acl={acl} />}
+    >
+      Delete
+    </ChangeButton>
+  )),
 ]
 
 export function AclsTab() {
@@ -126,11 +123,7 @@ export function AclsTab() {
             </Button>
           }
         >
-          Only the ACLs that apply to{' '}
-          <strong>
-            <Plain text={user} />
-          </strong>{' '}
-          are listed.
+          Only the ACLs that apply to <Strong text={user} /> are listed.
         </Notice>
       )}
       <PagedList

@@ -1,14 +1,14 @@
 // The cluster's SCRAM users and its ACLs.
 
 import type { Security, SetUserRequest, User, UsersPage } from '../../../src/api/security.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { ChangeButton, RowButton } from '../../components/change-button.tsx'
+import { Dialog } from '../../components/dialog.tsx'
 import { Input } from '../../components/fields.tsx'
 import { Badge, PageHeader, Tabs, tabOf } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
 import { Empty, Notice } from '../../components/states.tsx'
-import type { Column } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
+import { actionsColumn, type Column } from '../../components/table.tsx'
+import { Plain, Strong } from '../../components/text.tsx'
 import { apiUrl, change } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
 import { href } from '../../lib/route.ts'
@@ -30,7 +30,7 @@ export function SecurityScreen() {
           look="primary"
           icon="plus"
           disabled={isOff}
-          onClick={() => openDialog(isUsers ? <UserDialog /> : <AclDialog />)}
+          dialog={isUsers ? <UserDialog /> : <AclDialog />}
         >
           {isUsers ? 'Add user' : 'Add ACL'}
         </ChangeButton>
@@ -67,31 +67,24 @@ const columns: readonly Column<User>[] = [
       </span>
     ),
   },
-  {
-    title: 'Actions',
-    look: 'actions',
-    cell: ({ name }) => (
-      <>
-        <a class="button compact" href={href(['security'], { tab: 'acls', user: name })}>
-          Show ACLs
-        </a>
-        <ChangeButton
-          look="compact"
-          label={`Change password of ${visible(name)}`}
-          onClick={() => openDialog(<UserDialog name={name} />)}
-        >
-          Change password
-        </ChangeButton>
-        <ChangeButton
-          look="compact danger"
-          label={`Delete ${visible(name)}`}
-          onClick={() => openDialog(<DeleteUserDialog name={name} />)}
-        >
-          Delete
-        </ChangeButton>
-      </>
-    ),
-  },
+  actionsColumn(({ name }) => (
+    <>
+      <a class="button compact" href={href(['security'], { tab: 'acls', user: name })}>
+        Show ACLs
+      </a>
+      <RowButton
+        verb="Change password"
+        of={`of ${visible(name)}`}
+        dialog={<UserDialog name={name} />}
+      />
+      <RowButton
+        verb="Delete"
+        of={visible(name)}
+        isDanger
+        dialog={<DeleteUserDialog name={name} />}
+      />
+    </>
+  )),
 ]
 
 function UsersTab() {
@@ -132,11 +125,7 @@ function UserDialog({ name }: { name?: string }) {
         <Input label="Name" name="name" required />
       ) : (
         <p>
-          Clients of{' '}
-          <strong>
-            <Plain text={name} />
-          </strong>{' '}
-          are disconnected, and need the new password.
+          Clients of <Strong text={name} /> are disconnected, and need the new password.
         </p>
       )}
       <Input label="Password" name="password" {...password} />
@@ -153,10 +142,8 @@ function DeleteUserDialog({ name }: { name: string }) {
   return (
     <Dialog title="Delete user?" action="Delete" isDestructive onSubmit={remove}>
       <p>
-        <strong>
-          <Plain text={name} />
-        </strong>{' '}
-        is disconnected, and can no longer log in. The user's ACLs remain until you delete them.
+        <Strong text={name} /> is disconnected, and can no longer log in. The user's ACLs remain
+        until you delete them.
       </p>
     </Dialog>
   )

@@ -4,7 +4,7 @@
 import { useState } from 'preact/hooks'
 import type { PartitionDeletion, RecordsDeletion } from '../../../src/api/topics.ts'
 import { Dialog } from '../../components/dialog.tsx'
-import { Input, Select } from '../../components/fields.tsx'
+import { Input, Select, TimeInput } from '../../components/fields.tsx'
 import { PreviewedDialog, PreviewTable } from '../../components/previewed.tsx'
 import { Notice } from '../../components/states.tsx'
 import type { Column } from '../../components/table.tsx'
@@ -76,9 +76,7 @@ function DeleteDialog({ topic, shown }: Props) {
     >
       <div class="fields">
         <Select label="Delete" options={limits} value={before} onChange={setBefore} />
-        {before === 'time' && (
-          <Input label="Local time" name="value" type="datetime-local" step={1} required />
-        )}
+        {before === 'time' && <TimeInput name="value" />}
         {before === 'offset' && <Input label="Offset" name="value" pattern="[0-9]+" required />}
         <Input
           label="Partitions"

@@ -5,7 +5,7 @@ import { Badge, Stat, Stats } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
 import { Empty } from '../../components/states.tsx'
 import type { Column } from '../../components/table.tsx'
-import { Plain, RowProblem } from '../../components/text.tsx'
+import { Plain, RowProblem, TextLink } from '../../components/text.tsx'
 import { apiUrl } from '../../lib/api.ts'
 import { count, dash } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
@@ -18,9 +18,7 @@ const columns: readonly Column<SubscriptionState>[] = [
     look: 'name',
     cell: ({ name, queue, error }) => (
       <>
-        <a href={href(['queues', queue])}>
-          <Plain text={name} />
-        </a>
+        <TextLink href={href(['queues', queue])} text={name} />
         <RowProblem error={error ?? null} />
       </>
     ),

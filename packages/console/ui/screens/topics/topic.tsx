@@ -1,8 +1,7 @@
 // The page of one topic: its messages, partitions, subscriptions, consumer groups and configs.
 
 import type { Partition, PartitionsPage, TopicDetail } from '../../../src/api/topics.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { openDialog } from '../../components/dialog.tsx'
+import { ChangeButton } from '../../components/change-button.tsx'
 import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
 import {
   Badge,
@@ -15,7 +14,7 @@ import {
 } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
 import { Loaded, Notice } from '../../components/states.tsx'
-import type { Column } from '../../components/table.tsx'
+import { actionsColumn, type Column } from '../../components/table.tsx'
 import { Sentence } from '../../components/text.tsx'
 import { apiUrl } from '../../lib/api.ts'
 import { bounded, bytes, count, sentence } from '../../lib/format.ts'
@@ -94,21 +93,18 @@ function Actions({ topic }: { topic: TopicDetail }) {
       {topic.refusals.trim === undefined && (
         <ChangeButton
           look="danger"
-          onClick={() => openDialog(<DeleteRecordsDialog topic={topic.name} shown={shown} />)}
+          dialog={<DeleteRecordsDialog topic={topic.name} shown={shown} />}
         >
           Delete records
         </ChangeButton>
       )}
       {topic.refusals.delete === undefined && (
-        <ChangeButton
-          look="danger"
-          onClick={() => openDialog(<DeleteTopicDialog topic={topic} shown={shown} />)}
-        >
+        <ChangeButton look="danger" dialog={<DeleteTopicDialog topic={topic} shown={shown} />}>
           Delete
         </ChangeButton>
       )}
       {topic.refusals.produce === undefined && (
-        <ChangeButton look="primary" onClick={() => openDialog(<ProduceDialog topic={topic} />)}>
+        <ChangeButton look="primary" dialog={<ProduceDialog topic={topic} />}>
           Produce
         </ChangeButton>
       )}
@@ -159,7 +155,7 @@ function partitionColumns(topic: string): readonly Column<Partition>[] {
     { title: 'Start offset', look: 'number', cell: p => count(p.startOffset) },
     { title: 'End offset', look: 'number', cell: p => count(p.endOffset) },
     { title: 'Size', look: 'number', cell: p => bytes(p.sizeBytes) },
-    { title: 'Actions', look: 'actions', cell: p => <MoveButton topic={topic} {...p} /> },
+    actionsColumn(p => <MoveButton topic={topic} {...p} />),
   ]
 }
 
@@ -174,11 +170,7 @@ function PartitionsTab({ topic }: { topic: TopicDetail }) {
       empty={null}
     >
       {topic.refusals.partitions === undefined && (
-        <ChangeButton
-          look="push"
-          icon="plus"
-          onClick={() => openDialog(<AddPartitionsDialog topic={topic} />)}
-        >
+        <ChangeButton look="push" icon="plus" dialog={<AddPartitionsDialog topic={topic} />}>
           Add partitions
         </ChangeButton>
       )}

@@ -1,8 +1,7 @@
 // The list of topics.
 
 import type { Topic, TopicsPage } from '../../../src/api/topics.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { openDialog } from '../../components/dialog.tsx'
+import { ChangeButton } from '../../components/change-button.tsx'
 import { Checkbox } from '../../components/fields.tsx'
 import { Badge, NameLink, PageHeader, QueueBadge } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
@@ -45,7 +44,7 @@ export function TopicsScreen() {
   return (
     <>
       <PageHeader title="Topics">
-        <ChangeButton look="primary" icon="plus" onClick={() => openDialog(<CreateTopicDialog />)}>
+        <ChangeButton look="primary" icon="plus" dialog={<CreateTopicDialog />}>
           Create topic
         </ChangeButton>
       </PageHeader>
