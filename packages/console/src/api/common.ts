@@ -15,18 +15,11 @@ export interface ErrorResponse {
   }
 }
 
-/** The query parameters of every list route. `Key` is the union of the sortable column names. */
-export interface PageQuery<Key extends string = string> {
-  /** Returns only the items whose name contains this text, ignoring case. */
-  readonly search?: string
-  /** The column to sort by. A leading `-`, as in `-name`, sorts in descending order. */
-  readonly sort?: Key | `-${Key}`
-  /** The page number, starting at 1. A number beyond the last page returns the last page. */
-  readonly page?: number
-  /** The number of items per page. Default: 50; maximum: 500. */
-  readonly pageSize?: number
-}
-
+/**
+ * The response of a list route. Its query has `search` (text in the name, ignoring case), `sort` (a
+ * column, after `-` for descending order), `page` (from 1; one beyond the last returns the last)
+ * and `pageSize` (50 by default, up to 500).
+ */
 export interface Page<T> {
   readonly items: readonly T[]
   /** The total number of items that match `search`, across all pages. */

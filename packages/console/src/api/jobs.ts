@@ -175,12 +175,7 @@ export interface PauseRequest {
   readonly isPaused: boolean
 }
 
-/** POST /api/v1/queues/:name/drain -> DrainResponse */
-export interface DrainRequest {
-  readonly states: readonly Exclude<StoredJobState, 'active'>[]
-  readonly group?: string | undefined
-}
-
+/** POST /api/v1/queues/:name/drain, with `states` and an optional `group`. */
 export interface DrainResponse {
   readonly removed: number
 }

@@ -64,39 +64,17 @@ export interface Filter {
   readonly not?: boolean
 }
 
-export interface FormatQuery {
-  /** Default: `auto`, which tries a schema, JSON, text, msgpack and hex, in that order. */
-  readonly keyFormat?: Format | 'auto'
-  readonly valueFormat?: Format | 'auto'
-}
-
-/** GET /api/v1/topics/:topic/tail: server-sent events, see `TailEvents`. */
-export interface TailQuery extends FormatQuery {
-  /** Default: all partitions. */
-  readonly partition?: number
-  /** Returns only records whose key, value or headers contain this text, ignoring case. */
-  readonly search?: string
-  /** A JSON array of up to ten `Filter`s, all of which must match. */
-  readonly filters?: string
-  /** Also shows records of open and aborted transactions. */
-  readonly uncommitted?: boolean
-}
-
-/** GET /api/v1/topics/:topic/messages */
-export interface MessagesQuery extends TailQuery {
-  /**
-   * Where to start reading. `newest`, the default, reads backwards and lists the newest record
-   * first. The other values read forwards.
-   */
-  readonly from?: 'newest' | 'oldest' | 'offset' | 'time'
-  readonly offset?: Offset
-  readonly time?: number
-  /** The maximum number of records to return. Default: 50; at most 500. */
-  readonly limit?: number
-  /** The `cursor` of the previous response, to continue the same query. */
-  readonly cursor?: string
-}
-
+/**
+ * GET /api/v1/topics/:topic/messages?from=&offset=&time=&limit=&cursor=
+ *
+ * `from=newest`, the default, reads backwards; `oldest`, `offset` and `time` read forwards. These
+ * parameters also apply to the tail:
+ * - `partition`, `search` (in keys, values and headers, ignoring case), and `filters`, a JSON array
+ *   of up to ten `Filter`s that must all match
+ * - `uncommitted`, which also shows records of open and aborted transactions
+ * - `keyFormat` and `valueFormat`: by default `auto`, which tries a schema, JSON, text, msgpack and
+ *   hex, in that order
+ */
 export interface Messages {
   readonly items: readonly Message[]
   /**
@@ -119,8 +97,8 @@ export interface Scanned {
 }
 
 /**
- * The data of each server-sent event, by event name. After `end` or `failure`, the client must
- * close the EventSource.
+ * GET /api/v1/topics/:topic/tail: the data of each server-sent event, by event name. After `end` or
+ * `failure`, the client must close the EventSource.
  */
 export interface TailEvents {
   /**
@@ -143,11 +121,11 @@ export interface TailEvents {
   readonly failure: ErrorResponse
 }
 
-// GET /api/v1/topics/:topic/messages/:partition/:offset with a `FormatQuery` returns one `Message`.
+// GET /api/v1/topics/:topic/messages/:partition/:offset with the formats returns one `Message`.
 // GET /api/v1/topics/:topic/messages/:partition/:offset/key and .../value download the raw bytes.
 
 /**
- * GET /api/v1/topics/:topic/export with a `MessagesQuery` downloads all its results, one of these
+ * GET /api/v1/topics/:topic/export with the same query downloads all its results, one of these
  * on each line. If records may be missing, the last line is `{ "incomplete": [reasons] }`.
  */
 export interface ExportedRecord {

@@ -225,12 +225,7 @@ export type SettingRequest = { readonly name: string } & (
   | { readonly action: 'set'; readonly value: unknown }
 )
 
-/** POST /api/v1/queues/:name/redrive -> RedriveResponse. At most 500 ids. */
-export type RedriveRequest = { readonly ids: readonly string[] } | { readonly all: true }
-
-export interface RedriveResponse {
-  readonly redriven: number
-}
+// POST /api/v1/queues/:name/redrive, with at most 500 `ids` or `all: true` -> { redriven }
 
 /** POST /api/v1/queues/:name/cancel -> CancelResponse. At most 500 ids. */
 export interface CancelRequest {

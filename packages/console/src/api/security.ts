@@ -1,7 +1,7 @@
 // Types of the routes for SCRAM users and ACLs. Names are passed in the query string or the body
 // rather than in the URL path, because they can contain any character.
 
-import type { Page, PageQuery } from './common.ts'
+import type { Page } from './common.ts'
 
 /** GET /api/v1/security: whether the cluster is set up to accept users, and ACLs. */
 export interface Security {
@@ -10,8 +10,6 @@ export interface Security {
 }
 
 /** GET /api/v1/users */
-export type UsersQuery = PageQuery<'name'>
-
 export type UsersPage = Page<User>
 
 export interface User {
@@ -34,8 +32,6 @@ export interface SetUserRequest {
  * GET /api/v1/acls. `search` matches the principal and the resource name. With `user`, only the
  * ACLs of that user and of all users are listed.
  */
-export type AclsQuery = PageQuery<'principal' | 'resourceType' | 'resourceName' | 'operation'>
-
 export type AclsPage = Page<Acl>
 
 /** An ACL. It is the body of POST /api/v1/acls (create) and DELETE /api/v1/acls (delete). */

@@ -1,18 +1,11 @@
 // Topics, their partitions and their configs.
 
-import type { Offset, Page, PageQuery } from './common.ts'
+import type { Offset, Page } from './common.ts'
 
-/** GET /api/v1/topics */
-export interface TopicsQuery
-  extends PageQuery<'name' | 'partitions' | 'replicationFactor' | 'underReplicated' | 'size'> {
-  /** Also lists internal topics. */
-  readonly internal?: boolean
-  /** Whether the topics of queues are listed. Default: true. */
-  readonly queues?: boolean
-  /** Lists only the topics of this queue. */
-  readonly queue?: string
-}
-
+/**
+ * GET /api/v1/topics. `internal` also lists internal topics, `queues=false` omits those of queues,
+ * and `queue` lists only those of one queue.
+ */
 export interface TopicsPage extends Page<Topic> {
   /** How many topics of queues match the search, but are not listed. */
   readonly hidden: number
@@ -54,8 +47,6 @@ export interface TopicDetail extends Topic {
 }
 
 /** GET /api/v1/topics/:topic/partitions. `search` matches the partition number. */
-export type PartitionsQuery = PageQuery<'partition' | 'leader' | 'inSync'>
-
 export type PartitionsPage = Page<Partition>
 
 export interface Partition {

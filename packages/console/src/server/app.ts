@@ -108,11 +108,7 @@ export class App {
     const { signal } = c.req.raw
     // Node 20 warns if more than ten concurrent calls listen to one signal, so remove the limit.
     setMaxListeners(0, signal)
-    c.set('context', {
-      ...user.context,
-      isReadOnly: this.#settings.readOnly === true,
-      call: { signal, timeoutMs: callTimeoutMs },
-    })
+    c.set('context', { ...user.context, call: { signal, timeoutMs: callTimeoutMs } })
     await next()
     // Clear the cache even if the request failed, because its change may have been partly applied.
     if (c.req.method !== 'GET') user.clearCache()

@@ -49,7 +49,6 @@ export interface UserContext {
 }
 
 export interface RequestContext extends UserContext {
-  readonly isReadOnly: boolean
   /** Options for admin calls. The signal aborts when the browser disconnects. */
   readonly call: CallOptions
 }

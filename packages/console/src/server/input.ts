@@ -69,3 +69,8 @@ export function checked<S extends z.ZodType>(schema: S, input: unknown, what: st
   const got = isShown ? `, got ${JSON.stringify(issue?.input)?.slice(0, 100) ?? 'nothing'}` : ''
   throw new ApiError('INVALID_REQUEST', `${name}: ${issue?.message}${got}`)
 }
+
+export function int32(min: number) {
+  const max = 2 ** 31 - 1
+  return z.int().min(min).max(max)
+}

@@ -10,6 +10,7 @@ import { z } from 'zod'
 import type { JobData } from '../api/queues.ts'
 import type { ConsoleEnv } from './context.ts'
 import { integerParameter, queryOf } from './input.ts'
+import { slotsFor } from './slots.ts'
 
 /**
  * The maximum number of requests to list or change jobs that one user can have in progress. Such
@@ -85,7 +86,7 @@ export function queueNameIn(c: Context): string {
 
 export type OpenQueue = Queue<JobData, JobData, JobData, JobData, JobData, JobData>
 
-const openQueues = () => ({ count: 0 })
+const openQueues = () => slotsFor(maxOpenQueues, 'requests for jobs')
 
 /**
  * Runs `use` with an open queue. If the browser disconnects during a GET request, the queue is
@@ -97,12 +98,7 @@ export async function withQueue<T>(
 ): Promise<T> {
   const { kafka, core, call, state } = c.var.context
   const name = queueNameIn(c)
-  const open = state(openQueues)
-  if (open.count >= maxOpenQueues) {
-    const message = `${maxOpenQueues} requests for jobs are in progress; try again when one has finished`
-    throw new ApiError('TOO_MANY_REQUESTS', message)
-  }
-  open.count += 1
+  using _slot = state(openQueues).take()
   const done = new AbortController()
   try {
     // Fail at once if the queue does not exist; `kafka.queue` would wait for it to be created.
@@ -121,7 +117,6 @@ export async function withQueue<T>(
     return await use(queue)
   } finally {
     done.abort()
-    open.count -= 1
   }
 }
 

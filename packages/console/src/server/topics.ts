@@ -88,9 +88,10 @@ export async function logDirsOf(
   wanted: readonly TopicPartition[] | 'all',
 ): Promise<DescribeLogDirsResponse['results'] | undefined> {
   const partitions = wanted === 'all' ? [] : wanted
-  const byTopic = new Map<string, number[]>(partitions.map(({ topic }) => [topic, []]))
-  for (const { topic, partition } of partitions) byTopic.get(topic)?.push(partition)
-  const topics = [...byTopic].map(([topic, numbers]) => ({ topic, partitions: numbers }))
+  const topics = [...Map.groupBy(partitions, each => each.topic)].map(([topic, own]) => ({
+    topic,
+    partitions: own.map(each => each.partition),
+  }))
   const response = await core.brokers
     .request(
       brokerId,

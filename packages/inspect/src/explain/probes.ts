@@ -7,7 +7,6 @@ import { readPage } from '@klamm/client/internal'
 import {
   backlogOf,
   first,
-  groupedBy,
   hotPartition,
   isBlockedByTransaction,
   isUnmoved,
@@ -23,7 +22,7 @@ export async function probe(
   partitions: readonly ObservedPartition[],
 ): Promise<ObservedPartition[]> {
   const unmoved = largest(partitions.filter(isUnmoved), backlogOf)
-  const byTopic = [...groupedBy(partitions, ({ topic }) => topic).values()]
+  const byTopic = [...Map.groupBy(partitions, ({ topic }) => topic).values()]
   const hot = largest(
     byTopic.flatMap(ofTopic => hotPartition(ofTopic) ?? []),
     produced,
@@ -86,7 +85,7 @@ async function sampleKeys({ core, signal }: Observer, at: ObservedPartition): Pr
   const from = Math.max(first(at.samples).high, last(at.samples).logStart)
   const { records } = await readPage(core, at, from, 0, signal)
   const keys = records.flatMap(({ key }) => (key === null ? [] : Buffer.from(key)))
-  const [top] = [...groupedBy(keys, key => key.toString('latin1')).values()].sort(
+  const [top] = [...Map.groupBy(keys, key => key.toString('latin1')).values()].sort(
     (a, b) => b.length - a.length,
   )
   return { records: records.length, top: top && { key: keyText(first(top)), records: top.length } }

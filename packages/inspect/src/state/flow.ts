@@ -10,7 +10,6 @@ import {
   type JobDependency,
   jobLimits,
 } from '@klamm/protocol/jobs'
-import { groupedBy } from './core/grouping.ts'
 import { orError } from './or-error.ts'
 import { describeJobs, findStoredJob } from './stores.ts'
 import type { FlowJob } from './types.ts'
@@ -51,7 +50,7 @@ export async function readFlow(
   nodeOf({ topic, partition: found.partition, id, ref: flow.ref })
   while (unread.length > 0) {
     const round = unread.splice(0)
-    const places = groupedBy(round, ({ link }) => `${link.topic}-${link.partition}`)
+    const places = Map.groupBy(round, ({ link }) => `${link.topic}-${link.partition}`)
     await Promise.all([...places.values()].map(each => read(core, flow.id, each)))
     for (const node of round) {
       for (const link of node.job?.dependencies ?? []) {

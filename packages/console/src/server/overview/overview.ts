@@ -67,14 +67,8 @@ function healthIn(
       address: (survey.autopilot && address) ?? undefined,
     }))
   const controller = typeof survey.controller === 'number' ? 'elected' : survey.controller
-  const { autopilot, clockSkews, demoted } = survey
   const backup = survey.backup === 'unknown' ? undefined : survey.backup
-  const facts = { controller, brokers, partitions, autopilot, clockSkews, demoted, backup } as const
-  const { status, reasons } = healthOf({
-    ...facts,
-    noController: survey.noController,
-    notices: survey.notices,
-  })
+  const { status, reasons } = healthOf({ ...survey, controller, brokers, partitions, backup })
   const warnings = warningsOf(survey).map(sentenceOf)
   const unchecked = uncheckedIn(survey)
   return {

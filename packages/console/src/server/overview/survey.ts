@@ -4,7 +4,7 @@
 import { type BackupDescription, type BrokerDescription, KafkaError } from '@klamm/client'
 import { errorOf } from '@klamm/client/internal'
 import { isKlammCluster, readReplicaSettings } from '@klamm/inspect'
-import { type DiskFacts, diskOf } from '@klamm/inspect/health/rule'
+import { type DiskFacts, diskOf, type HealthFacts } from '@klamm/inspect/health/rule'
 import {
   DescribeCluster,
   DescribeQuorum,
@@ -12,15 +12,20 @@ import {
   Metadata,
   type MetadataResponse,
 } from '@klamm/protocol'
-import { type AutopilotStatus, autopilotStatusOf } from '@klamm/protocol/autopilot-status'
-import type { ClockSkew, DemotedBroker, HealthNotice } from '@klamm/protocol/cluster-health'
+import { autopilotStatusOf } from '@klamm/protocol/autopilot-status'
 import type { UserContext } from '../context.ts'
 import { ignoreKafkaError } from '../errors.ts'
 import { callTimeoutMs, optionalTimeoutMs } from '../limits.ts'
 import { logDirsOf, queuesAmong } from '../topics.ts'
 import { type KnownSettings, TopicSettings } from './topic-settings.ts'
 
-export interface Survey {
+/** What a Klamm broker reports about the whole cluster. */
+type Report = Pick<
+  HealthFacts,
+  'autopilot' | 'clockSkews' | 'demoted' | 'noController' | 'notices'
+> & { readonly upgradeWarning?: string | null }
+
+export interface Survey extends Report {
   readonly clusterId: string | null
   /** If no broker responded, this is the reason, and `brokers` lists the last known brokers. */
   readonly failure: string | undefined
@@ -31,14 +36,6 @@ export interface Survey {
    */
   readonly controller: number | 'none' | 'unknown'
   readonly topics: readonly SurveyedTopic[]
-  /** Undefined if the autopilot is off. */
-  readonly autopilot?: AutopilotStatus | undefined
-  readonly clockSkews?: readonly ClockSkew[]
-  readonly demoted?: readonly DemotedBroker[]
-  readonly upgradeWarning?: string | null
-  readonly notices?: readonly HealthNotice[]
-  /** Why a Klamm broker has no controller. */
-  readonly noController?: string | undefined
   /** Undefined if there is none, or no controller to ask. */
   readonly backup?: BackupDescription | 'unknown' | undefined
 }
@@ -66,12 +63,7 @@ interface Probe {
   readonly roundTripMs: number
   readonly brokers: readonly BrokerDescription[]
   readonly disk: DiskFacts | undefined
-  readonly autopilot: AutopilotStatus | undefined
-  readonly clockSkews: readonly ClockSkew[]
-  readonly demoted: readonly DemotedBroker[]
-  readonly upgradeWarning: string | null
-  readonly notices: readonly HealthNotice[]
-  readonly noController: string | undefined
+  readonly report: Report
 }
 
 const lastKnown = (): { brokers: readonly BrokerDescription[] } => ({ brokers: [] })
@@ -132,20 +124,17 @@ async function survey(user: UserContext): Promise<Survey> {
     queuesAmong(user, named),
   ])
   const topics = known.map(topic => ({ ...topic, isOfQueue: queues.has(topic.name) }))
-  const { autopilot, clockSkews } = source
   const backup = typeof controller === 'number' ? await backupOf(user) : undefined
+  const notices = probes.flatMap(({ report }) => report.notices ?? [])
+  const { clusterId } = metadata
   return {
-    clusterId: metadata.clusterId,
+    ...source.report,
+    notices,
+    clusterId,
     failure: undefined,
     brokers,
     controller,
-    noController: source.noController,
     topics,
-    autopilot,
-    clockSkews,
-    demoted: source.demoted,
-    upgradeWarning: source.upgradeWarning,
-    notices: probes.flatMap(each => each.notices),
     backup,
   }
 }
@@ -190,18 +179,16 @@ async function probe(user: UserContext, brokerId: number): Promise<Probe | undef
     const error = errorOf(response.errorCode, response.errorMessage, 'describing the cluster')
     if (error !== undefined) throw error
     const brokers = response.brokers.map(each => ({ ...each, rack: each.rack ?? undefined }))
-    return {
-      brokerId,
-      roundTripMs,
-      brokers,
+    const report = {
       autopilot: autopilotStatusOf(response),
       clockSkews: response.klammClockSkews,
       demoted: response.klammDemoted,
       upgradeWarning: response.klammUpgradeWarning,
       notices: response.klammNotices,
       noController: response.klammNoController ?? undefined,
-      disk: await readDisk(user, brokerId).catch(ignoreKafkaError),
     }
+    const disk = await readDisk(user, brokerId).catch(ignoreKafkaError)
+    return { brokerId, roundTripMs, brokers, disk, report }
   } catch (error) {
     if (KafkaError.is(error) && error.code === 'ERR_UNSUPPORTED_VERSION') throw error
     return ignoreKafkaError(error)

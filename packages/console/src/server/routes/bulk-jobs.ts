@@ -7,13 +7,13 @@ import { QueueInspector } from '@klamm/client/internal'
 import { ApiError, failureOf } from '@klamm/http/errors'
 import { changeJobs, countJobs, exportJobs } from '@klamm/inspect/state/bulk-jobs'
 import { jobActions, jobStates } from '@klamm/protocol/jobs'
-import { type Context, Hono } from 'hono'
+import { Hono } from 'hono'
 import { z } from 'zod'
 import type { BulkResponse, JobCount } from '../../api/bulk-jobs.ts'
 import type { ConsoleEnv } from '../context.ts'
+import { downloader } from '../download.ts'
 import { bodyOf, flagParameter } from '../input.ts'
-import { maxExports } from '../limits.ts'
-import { exportLimits, linesStream } from '../messages/export.ts'
+import { linesStream } from '../messages/export.ts'
 import {
   filterFields,
   label,
@@ -43,6 +43,8 @@ const countQuery = {
   cursor: token.optional(),
 }
 
+const exportQuery = { ...queryFields, state: z.enum(jobStates).optional() }
+
 const bulkBody = z.strictObject({
   ...filterFields,
   action: z.enum(jobActions),
@@ -53,7 +55,7 @@ const bulkBody = z.strictObject({
 })
 
 export function bulkJobRoutes(log: Logger): Hono<ConsoleEnv> {
-  const exports = { count: 0 }
+  const download = downloader(log)
   return new Hono<ConsoleEnv>()
     .get('/queues/:name/count', async c => {
       const { byError, cursor, ...selection } = queueQueryOf(c, countQuery, { isStrict: true })
@@ -75,46 +77,26 @@ export function bulkJobRoutes(log: Logger): Hono<ConsoleEnv> {
       const response = { done, failed, reason, cursor: result.cursor ?? null, interruption }
       return c.json(response satisfies BulkResponse)
     })
-    .get('/queues/:name/export', c => exportQueue(c, exports, log))
+    .get('/queues/:name/export', c => {
+      const filter = queueQueryOf(c, exportQuery, { isStrict: true })
+      const { kafka, core, call } = c.var.context
+      return download(c, async resources => {
+        const { name, topic } = await QueueInspector.open(core, queueNameIn(c))
+        const options = { create: false, data: buffers, result: buffers, signal: call.signal }
+        const pages = exportJobs(resources.use(await kafka.queue(name, options)), filter)
+        // A wrong filter or a missing ACL must be an error response, not a file.
+        const first = await pages.next()
+        async function* chunks(): AsyncGenerator<string, readonly string[]> {
+          yield first.value?.join('') ?? ''
+          for await (const lines of pages) yield lines.join('')
+          return []
+        }
+        return {
+          name: `${topic}.${filter.state ?? 'all'}`,
+          stream: to => linesStream(chunks(), to),
+        }
+      })
+    })
 }
 
 const buffers: Serde<Buffer> = { serialize: data => data, deserialize: data => Buffer.from(data) }
-
-async function exportQueue(
-  c: Context<ConsoleEnv>,
-  exports: { count: number },
-  log: Logger,
-): Promise<Response> {
-  const { kafka, core, clock, call } = c.var.context
-  const shape = { ...queryFields, state: z.enum(jobStates).optional() }
-  const filter = queueQueryOf(c, shape, { isStrict: true })
-  if (exports.count >= maxExports) {
-    const message = `${maxExports} exports are in progress; try again when one has finished`
-    throw new ApiError('TOO_MANY_REQUESTS', message)
-  }
-  await using resources = new AsyncDisposableStack()
-  exports.count += 1
-  resources.defer(() => {
-    exports.count -= 1
-  })
-  const { name, topic } = await QueueInspector.open(core, queueNameIn(c))
-  const options = { create: false, data: buffers, result: buffers, signal: call.signal }
-  const pages = exportJobs(resources.use(await kafka.queue(name, options)), filter)
-  // A wrong filter or a missing ACL must be an error response, not a file.
-  const first = await pages.next()
-  const headers = {
-    'content-type': 'application/jsonl; charset=utf-8',
-    'content-disposition': `attachment; filename="${topic}.${filter.state ?? 'all'}.jsonl"`,
-  }
-  if (c.req.method === 'HEAD') return c.body(null, 200, headers)
-  async function* chunks(): AsyncGenerator<string, readonly string[]> {
-    yield first.value?.join('') ?? ''
-    for await (const lines of pages) yield lines.join('')
-    return []
-  }
-  const owned = resources.move()
-  const onEnd = (): void => void owned.disposeAsync()
-  const closed = AbortSignal.any([core.scope.signal, call.signal])
-  const body = linesStream(chunks(), { limits: exportLimits, clock, closed, onEnd, log })
-  return c.body(body, 200, headers)
-}

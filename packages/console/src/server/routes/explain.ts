@@ -1,13 +1,13 @@
 // The Explain route: observes a group, queue or topic with the user's client, and returns a
 // diagnosis of whether and why it is stuck.
 
-import { ApiError } from '@klamm/http/errors'
 import { explain } from '@klamm/inspect/explain/explain'
 import { maxWindowMs, minWindowMs } from '@klamm/inspect/explain/limits'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type { ConsoleEnv } from '../context.ts'
 import { integerParameter, queryOf } from '../input.ts'
+import { slotsFor } from '../slots.ts'
 
 /**
  * The maximum number of diagnoses that one user can run at a time. Each diagnosis keeps the sampled
@@ -21,20 +21,11 @@ const query = z.object({
   windowMs: integerParameter(minWindowMs, maxWindowMs).optional(),
 })
 
-const inProgress = () => ({ count: 0 })
+const inProgress = () => slotsFor(maxExplanations, 'explanations')
 
 export const explainRoutes = new Hono<ConsoleEnv>().get('/explain', async c => {
   const { core, call, state } = c.var.context
   const request = queryOf(c, query)
-  const running = state(inProgress)
-  if (running.count >= maxExplanations) {
-    const message = `${maxExplanations} explanations are in progress; try again when one has finished`
-    throw new ApiError('TOO_MANY_REQUESTS', message)
-  }
-  running.count += 1
-  try {
-    return c.json(await explain(core, { ...request, signal: call.signal }))
-  } finally {
-    running.count -= 1
-  }
+  using _slot = state(inProgress).take()
+  return c.json(await explain(core, { ...request, signal: call.signal }))
 })

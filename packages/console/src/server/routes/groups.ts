@@ -4,7 +4,6 @@
 import { type GroupOverview, KafkaError } from '@klamm/client'
 import { queueNameOf } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
-import { groupedBy } from '@klamm/inspect/explain/core/measures'
 import {
   type AnyGroup,
   fetchPositions,
@@ -92,7 +91,7 @@ export const groupRoutes = new Hono<ConsoleEnv>()
     const totals = lags.totalOf(partitions)
     const history = state(newHistory)
     if (totals.lag !== null) history.add(group.groupId, { timeMs: clock.wallMs(), lag: totals.lag })
-    const topicLags = [...groupedBy(partitions, each => each.topic)]
+    const topicLags = [...Map.groupBy(partitions, each => each.topic)]
       .slice(0, maxTopicLags)
       .map(([topic, own]) => ({ topic, partitions: own.length, lag: lags.totalOf(own).lag }))
     const summary = { ...describedFields(group), ...totals }
@@ -273,7 +272,7 @@ function memberOf(member: AnyGroup['members'][number]): GroupMember {
   const all = assignment.flatMap(({ topic, partitions }) =>
     partitions.map(partition => ({ topic, partition })),
   )
-  const shown = groupedBy(all.slice(0, maxShownAssignment), each => each.topic)
+  const shown = Map.groupBy(all.slice(0, maxShownAssignment), each => each.topic)
   return {
     memberId,
     instanceId: ('groupInstanceId' in member ? member.groupInstanceId : undefined) ?? null,

@@ -9,11 +9,12 @@ import { z } from 'zod'
 import type { PayloadInput, Produced } from '../../api/messages.ts'
 import { acrossQueues } from '../across-queues.ts'
 import type { ConsoleEnv } from '../context.ts'
-import { bodyOf, checked, flagParameter, integerParameter, queryOf } from '../input.ts'
-import { maxExports, maxSearches, maxTails, tailMs } from '../limits.ts'
+import { downloader } from '../download.ts'
+import { bodyOf, checked, flagParameter, int32, integerParameter, queryOf } from '../input.ts'
+import { maxSearches, maxTails, tailMs } from '../limits.ts'
 import { jobsOfEvent } from '../linked-jobs.ts'
 import { eventStream } from '../messages/event-stream.ts'
-import { exportLimits, exportStream } from '../messages/export.ts'
+import { exportStream } from '../messages/export.ts'
 import { encode } from '../messages/payload.ts'
 import { readAll, readPage, readRecord, readTail, withDecoder } from '../messages/read.ts'
 import { encodeWithSchema } from '../messages/schema-input.ts'
@@ -24,6 +25,7 @@ import {
   messageOf,
   type View,
 } from '../messages/view.ts'
+import { Slots } from '../slots.ts'
 import { topicOf } from '../topics.ts'
 
 const formats = ['json', 'text', 'msgpack', 'hex'] as const
@@ -66,11 +68,7 @@ const payload = z
       format: z.literal('schema'),
       text: z.string(),
       subject: z.string().min(1).max(4_096),
-      version: z
-        .int()
-        .min(1)
-        .max(2 ** 31 - 1)
-        .optional(),
+      version: int32(1).optional(),
       messageName: z.string().optional(),
     }),
   ])
@@ -86,32 +84,27 @@ const produceRequest = z.strictObject({
     .default([]),
 })
 
+const undecoded = { keyFormat: 'hex', valueFormat: 'hex' } as const
+
 const openTails = () => ({ count: 0 })
 
 export function messageRoutes(log: Logger) {
-  let searches = 0
-  const limited = async <T>(read: () => Promise<T>): Promise<T> => {
-    if (searches >= maxSearches) {
-      throw new ApiError(
-        'TOO_MANY_REQUESTS',
-        `the limit of ${maxSearches} concurrent searches has been reached; try again later`,
-      )
-    }
-    searches += 1
-    return await read().finally(() => {
-      searches -= 1
-    })
-  }
+  const refusal = `the limit of ${maxSearches} concurrent searches has been reached; try again later`
+  const searches = new Slots(maxSearches, refusal)
   const recordAt = async (c: Context<ConsoleEnv>, view: View) => {
     const at = checked(position, c.req.param(), 'the path')
-    const read = () => readRecord(c.var.context, at.topic, at.partition, at.offset, view)
-    return { ...at, record: await limited(read) }
+    using _slot = searches.take()
+    return {
+      ...at,
+      record: await readRecord(c.var.context, at.topic, at.partition, at.offset, view),
+    }
   }
-  const exports = { count: 0 }
+  const download = downloader(log)
   return new Hono<ConsoleEnv>()
     .get('/topics/:topic/messages', async c => {
       const query = viewIn(c, messagesQuery)
-      return c.json(await limited(() => readPage(c.var.context, c.req.param('topic'), query)))
+      using _slot = searches.take()
+      return c.json(await readPage(c.var.context, c.req.param('topic'), query))
     })
     .get('/topics/:topic/messages/:partition/:offset', async c => {
       const view = viewIn(c, formatQuery)
@@ -119,10 +112,7 @@ export function messageRoutes(log: Logger) {
       return c.json(messageOf(partition, record, view, detailCharLimits))
     })
     .get('/topics/:topic/messages/:partition/:offset/:part{(?:key|value)}', async c => {
-      const { topic, partition, offset, record } = await recordAt(c, {
-        keyFormat: 'hex',
-        valueFormat: 'hex',
-      })
+      const { topic, partition, offset, record } = await recordAt(c, undecoded)
       const part = c.req.param('part') === 'key' ? 'key' : 'value'
       const bytes = record[part]
       if (bytes === null) throw new ApiError('NOT_FOUND', `the record has no ${part}`)
@@ -134,52 +124,22 @@ export function messageRoutes(log: Logger) {
       })
     })
     .get('/topics/:topic/messages/:partition/:offset/jobs', async c => {
-      const { record, ...at } = await recordAt(c, { keyFormat: 'hex', valueFormat: 'hex' })
+      const { record, ...at } = await recordAt(c, undecoded)
       return c.json(await acrossQueues(c, queue => jobsOfEvent(queue, at, record), `${at.topic}:`))
     })
-    .get('/topics/:topic/export', c => exportSearch(c, c.req.param('topic'), exports, log))
+    .get('/topics/:topic/export', c => {
+      const [name, view] = [c.req.param('topic'), viewIn(c, messagesQuery)]
+      return download(c, async () => {
+        const steps = await readAll(c.var.context, name, view)
+        return { name, stream: to => exportStream({ ...to, steps, view }) }
+      })
+    })
     .get('/topics/:topic/tail', c => tail(c, c.req.param('topic'), log))
     .post('/topics/:topic/messages', async c => c.json(await produce(c, c.req.param('topic')), 201))
 }
 
 function viewIn<V extends View>(c: Context<ConsoleEnv>, schema: z.ZodType<V>): V & View {
   return withDecoder(c.var.context, c.req.param('topic') ?? '', queryOf(c, schema))
-}
-
-async function exportSearch(
-  c: Context<ConsoleEnv>,
-  topic: string,
-  exports: { count: number },
-  log: Logger,
-): Promise<Response> {
-  const { context } = c.var
-  const view = viewIn(c, messagesQuery)
-  if (exports.count >= maxExports) {
-    const message = `${maxExports} exports are in progress; try again when one has finished`
-    throw new ApiError('TOO_MANY_REQUESTS', message)
-  }
-  exports.count += 1
-  const onEnd = (): void => {
-    exports.count -= 1
-  }
-  const steps = await readAll(context, topic, view).catch((error: unknown) => {
-    onEnd()
-    throw error
-  })
-  // The topic exists, so its name has only characters that are safe in the header.
-  const headers = {
-    'content-type': 'application/jsonl; charset=utf-8',
-    'content-disposition': `attachment; filename="${topic}.jsonl"`,
-  }
-  const { clock, core, call } = context
-  // Nobody cancels the body of a HEAD request, or of a request whose browser has already left.
-  if (c.req.method === 'HEAD') {
-    onEnd()
-    return c.body(null, 200, headers)
-  }
-  const closed = AbortSignal.any([core.scope.signal, call.signal])
-  const body = exportStream({ steps, view, limits: exportLimits, clock, closed, onEnd, log })
-  return c.body(body, 200, headers)
 }
 
 function tail(c: Context<ConsoleEnv>, topic: string, log: Logger): Response {

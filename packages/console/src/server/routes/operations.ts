@@ -21,7 +21,7 @@ import type {
   RecoveryRequest,
 } from '../../api/operations.ts'
 import type { ConsoleEnv, RequestContext } from '../context.ts'
-import { bodyOf, queryOf } from '../input.ts'
+import { bodyOf, int32, queryOf } from '../input.ts'
 import { optionalTimeoutMs } from '../limits.ts'
 import { pageOf, partitionKey } from '../paging.ts'
 
@@ -39,10 +39,7 @@ const recoveryPlanMs = 20_000
 
 const partitionBody = z.strictObject({
   topic: z.string().min(1).max(249),
-  partition: z
-    .int()
-    .min(0)
-    .max(2 ** 31 - 1),
+  partition: int32(0),
 })
 const recoveryBody: z.ZodType<RecoveryRequest> = z.strictObject({
   confirm: z.string().min(1).max(100),

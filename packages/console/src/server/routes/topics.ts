@@ -23,7 +23,7 @@ import type {
 } from '../../api/topics.ts'
 import { configChanges, configsOf, newConfigs } from '../configs.ts'
 import type { ConsoleEnv, RequestContext } from '../context.ts'
-import { bodyOf, defaultFlagParameter, flagParameter, queryOf } from '../input.ts'
+import { bodyOf, defaultFlagParameter, flagParameter, int32, queryOf } from '../input.ts'
 import { matching, pageOf, sortedColumn } from '../paging.ts'
 import {
   checkTopicName,
@@ -44,10 +44,7 @@ const maxCountedTopics = 50
 /** The number of topics whose records are counted concurrently. */
 const parallelTopics = 8
 
-const count = z
-  .int()
-  .min(1)
-  .max(2 ** 31 - 1)
+const count = int32(1)
 
 const listQuery = z.object({
   internal: flagParameter,

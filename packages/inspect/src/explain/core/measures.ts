@@ -5,8 +5,6 @@
 import { present } from '@klamm/base'
 import type { ObservedPartition, Progress } from './observations.ts'
 
-export { groupedBy } from '../../state/core/grouping.ts'
-
 type Sampled = Pick<ObservedPartition, 'samples'>
 
 export function first<T>(items: readonly T[]): T {

@@ -6,7 +6,6 @@ import {
   consumed,
   countChanges,
   first,
-  groupedBy,
   isBehind,
   isStuck,
   lagOf,
@@ -152,7 +151,7 @@ function addCapacityAdvice({ kind, group, partitions }: Observations): string {
 
 function byMember({ partitions }: Observations): ObservedPartition[][] {
   const assigned = partitions.filter(({ members }) => members.length > 0)
-  return [...groupedBy(assigned, ({ members }) => first(members).memberId).values()]
+  return [...Map.groupBy(assigned, ({ members }) => first(members).memberId).values()]
 }
 
 /**

@@ -3,16 +3,7 @@
 // from the observed rate.
 
 import type { Finding } from './explanation.ts'
-import {
-  consumed,
-  first,
-  groupedBy,
-  hotPartition,
-  isBehind,
-  lagOf,
-  produced,
-  sum,
-} from './measures.ts'
+import { consumed, first, hotPartition, isBehind, lagOf, produced, sum } from './measures.ts'
 import type { KeySample, Observations, ObservedPartition, Quota } from './observations.ts'
 import {
   capitalized,
@@ -43,7 +34,7 @@ const quotaRanges = { applies: [0.6, 2.5], mayApply: [0.8, 1.25] } as const
 
 export function hotPartitions(observed: Observations): Finding | undefined {
   const { kind, partitions, windowMs } = observed
-  const found = [...groupedBy(partitions, ({ topic }) => topic).values()].flatMap(ofTopic => {
+  const found = [...Map.groupBy(partitions, ({ topic }) => topic).values()].flatMap(ofTopic => {
     const hot = hotPartition(ofTopic)
     if (hot === undefined || (kind !== 'topic' && !isBehind(hot))) return []
     return hot.keys?.top !== undefined || produced(hot) >= minKeylessRecords
@@ -146,11 +137,11 @@ export function quotaNotes(
 
 function usesOf({ kind, quotas }: Observations, all: readonly ObservedPartition[]): QuotaUse[] {
   const named = new Set(quotas.map(({ user, clientId }) => JSON.stringify([user, clientId])))
-  return [...groupedBy(all, ({ leaderId }) => leaderId).values()].flatMap(partitions => {
+  return [...Map.groupBy(all, ({ leaderId }) => leaderId).values()].flatMap(partitions => {
     const pairs = partitions.flatMap(partition =>
       [...new Set(partition.members.map(each => each.clientId))].map(id => ({ id, partition })),
     )
-    const byClient = [...groupedBy(pairs, ({ id }) => id)]
+    const byClient = [...Map.groupBy(pairs, ({ id }) => id)]
     return quotas.flatMap((quota): QuotaUse[] => {
       if (kind === 'topic' || quota.clientId === undefined) {
         return [{ quota, partitions }]
