@@ -4,7 +4,7 @@ import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { mustBe } from '../option-checks.ts'
-import { errorOf } from './results.ts'
+import { errorOf, resultsFor, throwIfFailed } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -91,11 +91,9 @@ export function describeAcls(
   options?: AdminCallOptions,
 ): Promise<AclDescription[]> {
   const name = 'describing ACLs'
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
-    const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request('any', DescribeAcls, filterOf(filter), sent)
-    const error = errorOf(response.errorCode, response.errorMessage, name)
-    if (error !== undefined) throw error
+  return settleOne(core, name, options, async ({ send }) => {
+    const response = await send('any', DescribeAcls, filterOf(filter))
+    throwIfFailed(response, name)
     return response.resources.flatMap(({ acls, ...resource }) => {
       return acls.map(acl => aclOf({ ...resource, ...acl }))
     })
@@ -135,16 +133,12 @@ export function createAcls<O extends ManyOptions>(
       operation: operations[acl.operation],
       permissionType: permissions[acl.permission ?? 'allow'],
     }))
-    const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-    const { results } = await core.brokers.request('any', CreateAcls, { creations }, sent)
+    const { results } = await deadline.send('any', CreateAcls, { creations })
     // The results do not identify their ACLs, so match them by their position in the request.
-    return new Map(
-      pending.flatMap((acl, index): [Acl, Acl | KafkaError][] => {
-        const answer = results[index]
-        if (answer === undefined) return []
-        return [[acl, errorOf(answer.errorCode, answer.errorMessage, nameOf(acl)) ?? acl]]
-      }),
-    )
+    return resultsFor(pending, (acl, index) => {
+      const answer = results[index]
+      return answer && (errorOf(answer.errorCode, answer.errorMessage, nameOf(acl)) ?? acl)
+    })
   })
 }
 
@@ -157,17 +151,14 @@ export function deleteAcls<O extends ManyOptions>(
   const name = 'deleting ACLs'
   return settleMany(core, filters, options, { name: () => name }, async (pending, deadline) => {
     const body = { filters: pending.map(filterOf) }
-    const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-    const { filterResults } = await core.brokers.request('any', DeleteAcls, body, sent)
-    const results = new Map<AclFilter, readonly AclDescription[] | KafkaError>()
-    for (const [index, filter] of pending.entries()) {
+    const { filterResults } = await deadline.send('any', DeleteAcls, body)
+    return resultsFor(pending, (_filter, index) => {
       const answer = filterResults[index]
-      if (answer === undefined) continue
+      if (answer === undefined) return undefined
       const failed = [answer, ...answer.matchingAcls].find(({ errorCode }) => errorCode !== 0)
       const error = failed && errorOf(failed.errorCode, failed.errorMessage, name)
-      results.set(filter, error ?? answer.matchingAcls.map(aclOf))
-    }
-    return results
+      return error ?? answer.matchingAcls.map(aclOf)
+    })
   })
 }
 

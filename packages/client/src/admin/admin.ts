@@ -2,6 +2,7 @@
 // or ACLs.
 
 import { once } from '@klamm/base/env'
+import type { Call } from '@klamm/base/options'
 import type { ClientCore } from '../core.ts'
 import { checkOptions, refusal } from '../option-checks.ts'
 import * as acls from './acls.ts'
@@ -75,6 +76,8 @@ import {
 import * as transactions from './transactions.ts'
 import { addVoter, type QuorumVoter, removeVoter } from './voters.ts'
 
+type Work<A extends unknown[], R> = (core: ClientCore, ...args: A) => Promise<R>
+
 export interface CloseOptions {
   /** Accepted for symmetry with producers and consumers; the admin client closes immediately. */
   readonly timeoutMs?: number | undefined
@@ -120,7 +123,7 @@ export class Admin implements AsyncDisposable {
 
   /** Lists topic names, sorted. For clusters with very many topics, use `topics`. */
   listTopics(options?: ListTopicsOptions): Promise<string[]> {
-    return refusal('admin.listTopics', options) ?? listTopics(this.#core, options)
+    return this.#call('admin.listTopics', listTopics, options)
   }
 
   /** Iterates over all topics and their partitions in name order, fetching one page at a time. */
@@ -134,7 +137,7 @@ export class Admin implements AsyncDisposable {
     topics: readonly string[],
     options?: O,
   ): Promise<Results<O, string, TopicDescription>> {
-    return refusal('admin.describeTopics', options) ?? describeTopics(this.#core, topics, options)
+    return this.#callOn('admin.describeTopics', describeTopics<O>, topics, options)
   }
 
   /**
@@ -144,9 +147,7 @@ export class Admin implements AsyncDisposable {
     request: CreateTopicsRequest,
     options?: O,
   ): Promise<Results<O, string, CreatedTopic>> {
-    return (
-      refusal('admin.createTopics', request, options) ?? createTopics(this.#core, request, options)
-    )
+    return this.#call('admin.createTopics', createTopics<O>, request, options)
   }
 
   /** Deletes topics with their records, and resolves with their names. */
@@ -154,9 +155,7 @@ export class Admin implements AsyncDisposable {
     request: DeleteTopicsRequest,
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return (
-      refusal('admin.deleteTopics', request, options) ?? deleteTopics(this.#core, request, options)
-    )
+    return this.#call('admin.deleteTopics', deleteTopics<O>, request, options)
   }
 
   /** Adds partitions to topics, and resolves with the names of those topics. */
@@ -164,10 +163,7 @@ export class Admin implements AsyncDisposable {
     request: CreatePartitionsRequest,
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return (
-      refusal('admin.createPartitions', request, options) ??
-      createPartitions(this.#core, request, options)
-    )
+    return this.#call('admin.createPartitions', createPartitions<O>, request, options)
   }
 
   /** Deletes the records below an offset in each of the given partitions. */
@@ -175,10 +171,7 @@ export class Admin implements AsyncDisposable {
     request: DeleteTopicRecordsRequest,
     options?: O,
   ): Promise<Results<O, TopicPartition & RecordsToDelete, DeletedRecords>> {
-    return (
-      refusal('admin.deleteTopicRecords', request, options) ??
-      deleteTopicRecords(this.#core, request, options)
-    )
+    return this.#call('admin.deleteTopicRecords', deleteTopicRecords<O>, request, options)
   }
 
   /** Lists the idempotent and transactional producers that each partition knows. */
@@ -186,10 +179,7 @@ export class Admin implements AsyncDisposable {
     partitions: readonly TopicPartition[],
     options?: O,
   ): Promise<Results<O, TopicPartition, PartitionProducers>> {
-    return (
-      refusal('admin.describeProducers', options) ??
-      describeProducers(this.#core, partitions, options)
-    )
+    return this.#callOn('admin.describeProducers', describeProducers<O>, partitions, options)
   }
 
   // Topic offsets
@@ -199,10 +189,7 @@ export class Admin implements AsyncDisposable {
     topic: string,
     options?: AdminCallOptions & topicOffsets.OffsetOptions,
   ): Promise<topicOffsets.PartitionOffsets[]> {
-    return (
-      refusal('admin.fetchTopicOffsets', options) ??
-      topicOffsets.fetchTopicOffsets(this.#core, topic, options)
-    )
+    return this.#callOn('admin.fetchTopicOffsets', topicOffsets.fetchTopicOffsets, topic, options)
   }
 
   /**
@@ -225,24 +212,21 @@ export class Admin implements AsyncDisposable {
     queries: readonly topicOffsets.OffsetQuery[],
     options?: O,
   ): Promise<Results<O, topicOffsets.OffsetQuery, topicOffsets.FoundOffset>> {
-    return (
-      refusal('admin.listOffsets', options) ??
-      topicOffsets.listOffsets(this.#core, queries, options)
-    )
+    return this.#callOn('admin.listOffsets', topicOffsets.listOffsets<O>, queries, options)
   }
 
   // Groups and their offsets
 
   /** Lists all groups, sorted by id. Rejects if any broker fails. */
   listGroups(options?: Omit<ListGroupsOptions, 'failures'>): Promise<GroupOverview[]> {
-    return refusal('admin.listGroups', options) ?? listGroups(this.#core, options)
+    return this.#call('admin.listGroups', listGroups, options)
   }
 
   /** Lists the groups that each broker coordinates, ordered by broker id. */
   listGroupsByBroker<O extends ListGroupsOptions = ListGroupsOptions>(
     options?: O,
   ): Promise<Results<O, number, readonly GroupOverview[]>> {
-    return refusal('admin.listGroupsByBroker', options) ?? listGroupsByBroker(this.#core, options)
+    return this.#call('admin.listGroupsByBroker', listGroupsByBroker<O>, options)
   }
 
   /** Describes consumer groups, with their members and assignments. */
@@ -250,7 +234,7 @@ export class Admin implements AsyncDisposable {
     groupIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, GroupDescription>> {
-    return refusal('admin.describeGroups', options) ?? describeGroups(this.#core, groupIds, options)
+    return this.#callOn('admin.describeGroups', describeGroups<O>, groupIds, options)
   }
 
   /** Removes members, typically static ones, from a group before their session times out. */
@@ -258,10 +242,7 @@ export class Admin implements AsyncDisposable {
     request: RemoveMembersRequest,
     options?: O,
   ): Promise<Results<O, MemberToRemove, MemberToRemove>> {
-    return (
-      refusal('admin.removeMembers', request, options) ??
-      removeMembers(this.#core, request, options)
-    )
+    return this.#call('admin.removeMembers', removeMembers<O>, request, options)
   }
 
   /** @private For fault injection. */
@@ -274,7 +255,7 @@ export class Admin implements AsyncDisposable {
     groupIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return refusal('admin.deleteGroups', options) ?? deleteGroups(this.#core, groupIds, options)
+    return this.#callOn('admin.deleteGroups', deleteGroups<O>, groupIds, options)
   }
 
   /** Returns a group's committed offsets. Each is the offset of the next record to read. */
@@ -282,10 +263,7 @@ export class Admin implements AsyncDisposable {
     query: groupOffsets.FetchOffsetsQuery,
     options?: AdminCallOptions,
   ): Promise<groupOffsets.GroupTopicOffsets[]> {
-    return (
-      refusal('admin.fetchOffsets', query, options) ??
-      groupOffsets.fetchOffsets(this.#core, query, options)
-    )
+    return this.#call('admin.fetchOffsets', groupOffsets.fetchOffsets, query, options)
   }
 
   /** Sets a group's committed offsets. The group must have no members. */
@@ -293,10 +271,7 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.SetOffsetsRequest,
     options?: O,
   ): Promise<Results<O, groupOffsets.OffsetToSet, groupOffsets.OffsetToSet>> {
-    return (
-      refusal('admin.setOffsets', request, options) ??
-      groupOffsets.setOffsets(this.#core, request, options)
-    )
+    return this.#call('admin.setOffsets', groupOffsets.setOffsets<O>, request, options)
   }
 
   /**
@@ -307,10 +282,7 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.ResetOffsetsRequest,
     options?: AdminCallOptions,
   ): Promise<groupOffsets.OffsetToSet[]> {
-    return (
-      refusal('admin.resetOffsets', request, options) ??
-      groupOffsets.resetOffsets(this.#core, request, options)
-    )
+    return this.#call('admin.resetOffsets', groupOffsets.resetOffsets, request, options)
   }
 
   /** Deletes a group's committed offsets. No member may be subscribed to the topics. */
@@ -318,10 +290,7 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.DeleteOffsetsRequest,
     options?: O,
   ): Promise<Results<O, TopicPartition, TopicPartition>> {
-    return (
-      refusal('admin.deleteOffsets', request, options) ??
-      groupOffsets.deleteOffsets(this.#core, request, options)
-    )
+    return this.#call('admin.deleteOffsets', groupOffsets.deleteOffsets<O>, request, options)
   }
 
   // Share groups; `listGroups` and `deleteGroups` apply to them too
@@ -334,10 +303,7 @@ export class Admin implements AsyncDisposable {
     groupIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, ShareGroupDescription>> {
-    return (
-      refusal('admin.describeShareGroups', options) ??
-      describeShareGroups(this.#core, groupIds, options)
-    )
+    return this.#callOn('admin.describeShareGroups', describeShareGroups<O>, groupIds, options)
   }
 
   /** Returns a share group's start offset and lag in each partition. */
@@ -345,10 +311,7 @@ export class Admin implements AsyncDisposable {
     query: shareOffsets.FetchShareOffsetsQuery,
     options?: AdminCallOptions,
   ): Promise<shareOffsets.ShareTopicOffsets[]> {
-    return (
-      refusal('admin.fetchShareOffsets', query, options) ??
-      shareOffsets.fetchShareOffsets(this.#core, query, options)
-    )
+    return this.#call('admin.fetchShareOffsets', shareOffsets.fetchShareOffsets, query, options)
   }
 
   /**
@@ -359,10 +322,7 @@ export class Admin implements AsyncDisposable {
     request: shareOffsets.SetShareOffsetsRequest,
     options?: O,
   ): Promise<Results<O, shareOffsets.ShareOffsetToSet, shareOffsets.ShareOffsetToSet>> {
-    return (
-      refusal('admin.setShareOffsets', request, options) ??
-      shareOffsets.setShareOffsets(this.#core, request, options)
-    )
+    return this.#call('admin.setShareOffsets', shareOffsets.setShareOffsets<O>, request, options)
   }
 
   /** Like `resetOffsets`, for the start offsets of a share group. */
@@ -370,10 +330,7 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.ResetOffsetsRequest,
     options?: AdminCallOptions,
   ): Promise<shareOffsets.ShareOffsetToSet[]> {
-    return (
-      refusal('admin.resetShareOffsets', request, options) ??
-      shareOffsets.resetShareOffsets(this.#core, request, options)
-    )
+    return this.#call('admin.resetShareOffsets', shareOffsets.resetShareOffsets, request, options)
   }
 
   /** Deletes a share group's state in these topics. The group must have no members. */
@@ -381,9 +338,11 @@ export class Admin implements AsyncDisposable {
     request: shareOffsets.DeleteShareOffsetsRequest,
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return (
-      refusal('admin.deleteShareOffsets', request, options) ??
-      shareOffsets.deleteShareOffsets(this.#core, request, options)
+    return this.#call(
+      'admin.deleteShareOffsets',
+      shareOffsets.deleteShareOffsets<O>,
+      request,
+      options,
     )
   }
 
@@ -393,10 +352,7 @@ export class Admin implements AsyncDisposable {
   listTransactions(
     options?: transactions.ListTransactionsOptions,
   ): Promise<transactions.TransactionOverview[]> {
-    return (
-      refusal('admin.listTransactions', options) ??
-      transactions.listTransactions(this.#core, options)
-    )
+    return this.#call('admin.listTransactions', transactions.listTransactions, options)
   }
 
   /** Describes the latest transaction of each transactional id. */
@@ -404,9 +360,11 @@ export class Admin implements AsyncDisposable {
     transactionalIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, transactions.TransactionDescription>> {
-    return (
-      refusal('admin.describeTransactions', options) ??
-      transactions.describeTransactions(this.#core, transactionalIds, options)
+    return this.#callOn(
+      'admin.describeTransactions',
+      transactions.describeTransactions<O>,
+      transactionalIds,
+      options,
     )
   }
 
@@ -415,9 +373,11 @@ export class Admin implements AsyncDisposable {
     transactionalIds: readonly string[],
     options?: O,
   ): Promise<Results<O, string, transactions.FencedProducer>> {
-    return (
-      refusal('admin.fenceProducers', options) ??
-      transactions.fenceProducers(this.#core, transactionalIds, options)
+    return this.#callOn(
+      'admin.fenceProducers',
+      transactions.fenceProducers<O>,
+      transactionalIds,
+      options,
     )
   }
 
@@ -425,10 +385,7 @@ export class Admin implements AsyncDisposable {
   findHangingTransactions(
     options?: hanging.FindHangingOptions,
   ): Promise<hanging.HangingTransaction[]> {
-    return (
-      refusal('admin.findHangingTransactions', options) ??
-      hanging.findHangingTransactions(this.#core, options)
-    )
+    return this.#call('admin.findHangingTransactions', hanging.findHangingTransactions, options)
   }
 
   /**
@@ -439,10 +396,7 @@ export class Admin implements AsyncDisposable {
     transaction: hanging.TransactionToAbort,
     options?: AdminCallOptions,
   ): Promise<hanging.HangingTransaction> {
-    return (
-      refusal('admin.abortTransaction', options) ??
-      hanging.abortTransaction(this.#core, transaction, options)
-    )
+    return this.#callOn('admin.abortTransaction', hanging.abortTransaction, transaction, options)
   }
 
   // Configs
@@ -452,10 +406,7 @@ export class Admin implements AsyncDisposable {
     query: configs.DescribeConfigsQuery,
     options?: O,
   ): Promise<Results<O, configs.ConfigsToDescribe, configs.ResourceConfigs>> {
-    return (
-      refusal('admin.describeConfigs', query, options) ??
-      configs.describeConfigs(this.#core, query, options)
-    )
+    return this.#call('admin.describeConfigs', configs.describeConfigs<O>, query, options)
   }
 
   /** Changes only the given configs (unlike KafkaJS, which resets all others). */
@@ -463,10 +414,7 @@ export class Admin implements AsyncDisposable {
     request: configs.AlterConfigsRequest,
     options?: O,
   ): Promise<Results<O, configs.ConfigsToAlter, configs.ConfigResource>> {
-    return (
-      refusal('admin.alterConfigs', request, options) ??
-      configs.alterConfigs(this.#core, request, options)
-    )
+    return this.#call('admin.alterConfigs', configs.alterConfigs<O>, request, options)
   }
 
   /** Lists the resources that have configs. Default: resources of all types. */
@@ -474,22 +422,19 @@ export class Admin implements AsyncDisposable {
     types?: readonly configs.ConfigResourceType[],
     options?: AdminCallOptions,
   ): Promise<configs.ConfigResource[]> {
-    return (
-      refusal('admin.listConfigResources', options) ??
-      configs.listConfigResources(this.#core, types, options)
-    )
+    return this.#callOn('admin.listConfigResources', configs.listConfigResources, types, options)
   }
 
   // Cluster
 
   /** Returns the cluster's id, its controller and its brokers. */
   describeCluster(options?: cluster.DescribeClusterOptions): Promise<cluster.ClusterDescription> {
-    return refusal('admin.describeCluster', options) ?? cluster.describeCluster(this.#core, options)
+    return this.#call('admin.describeCluster', cluster.describeCluster, options)
   }
 
   /** Describes the controller quorum: its leader, voters and observers. */
   describeQuorum(options?: AdminCallOptions): Promise<cluster.QuorumDescription> {
-    return refusal('admin.describeQuorum', options) ?? cluster.describeQuorum(this.#core, options)
+    return this.#call('admin.describeQuorum', cluster.describeQuorum, options)
   }
 
   /** Elects a leader for each partition. ELECTION_NOT_NEEDED counts as success. */
@@ -497,28 +442,22 @@ export class Admin implements AsyncDisposable {
     request: cluster.ElectLeadersRequest,
     options?: O,
   ): Promise<Results<O, TopicPartition, TopicPartition>> {
-    return (
-      refusal('admin.electLeaders', request, options) ??
-      cluster.electLeaders(this.#core, request, options)
-    )
+    return this.#call('admin.electLeaders', cluster.electLeaders<O>, request, options)
   }
 
   /** Removes the registration of a decommissioned broker. */
   unregisterBroker(brokerId: number, options?: AdminCallOptions): Promise<void> {
-    return (
-      refusal('admin.unregisterBroker', options) ??
-      cluster.unregisterBroker(this.#core, brokerId, options)
-    )
+    return this.#callOn('admin.unregisterBroker', cluster.unregisterBroker, brokerId, options)
   }
 
   /** Adds a voter to the controller quorum. Klamm adds missing voters itself; Kafka does not. */
   addVoter(voter: QuorumVoter, options?: AdminCallOptions): Promise<void> {
-    return refusal('admin.addVoter', options) ?? addVoter(this.#core, voter, options)
+    return this.#callOn('admin.addVoter', addVoter, voter, options)
   }
 
   /** Removes a voter from the controller quorum. */
   removeVoter(voter: QuorumVoter, options?: AdminCallOptions): Promise<void> {
-    return refusal('admin.removeVoter', options) ?? removeVoter(this.#core, voter, options)
+    return this.#callOn('admin.removeVoter', removeVoter, voter, options)
   }
 
   /** Starts or cancels reassignments. Resolves when they have started, not when they complete. */
@@ -526,9 +465,11 @@ export class Admin implements AsyncDisposable {
     partitions: readonly ReassignmentToMake[],
     options?: O,
   ): Promise<Results<O, ReassignmentToMake, TopicPartition>> {
-    return (
-      refusal('admin.alterPartitionReassignments', options) ??
-      alterPartitionReassignments(this.#core, partitions, options)
+    return this.#callOn(
+      'admin.alterPartitionReassignments',
+      alterPartitionReassignments<O>,
+      partitions,
+      options,
     )
   }
 
@@ -537,9 +478,11 @@ export class Admin implements AsyncDisposable {
     partitions?: readonly TopicPartition[],
     options?: AdminCallOptions,
   ): Promise<OngoingReassignment[]> {
-    return (
-      refusal('admin.listPartitionReassignments', options) ??
-      listPartitionReassignments(this.#core, partitions, options)
+    return this.#callOn(
+      'admin.listPartitionReassignments',
+      listPartitionReassignments,
+      partitions,
+      options,
     )
   }
 
@@ -548,10 +491,7 @@ export class Admin implements AsyncDisposable {
     query?: logDirs.DescribeLogDirsQuery,
     options?: O,
   ): Promise<Results<O, number, logDirs.BrokerLogDirs>> {
-    return (
-      refusal('admin.describeLogDirs', query, options) ??
-      logDirs.describeLogDirs(this.#core, query, options)
-    )
+    return this.#call('admin.describeLogDirs', logDirs.describeLogDirs<O>, query, options)
   }
 
   /** Starts moving replicas between log directories; `describeLogDirs` shows the progress. */
@@ -559,17 +499,17 @@ export class Admin implements AsyncDisposable {
     replicas: readonly logDirs.ReplicaToMove[],
     options?: O,
   ): Promise<Results<O, logDirs.ReplicaToMove, logDirs.ReplicaToMove>> {
-    return (
-      refusal('admin.alterReplicaLogDirs', options) ??
-      logDirs.alterReplicaLogDirs(this.#core, replicas, options)
+    return this.#callOn(
+      'admin.alterReplicaLogDirs',
+      logDirs.alterReplicaLogDirs<O>,
+      replicas,
+      options,
     )
   }
 
   /** Returns the cluster's features and their levels, sorted by name. */
   describeFeatures(options?: AdminCallOptions): Promise<features.FeatureDescription[]> {
-    return (
-      refusal('admin.describeFeatures', options) ?? features.describeFeatures(this.#core, options)
-    )
+    return this.#call('admin.describeFeatures', features.describeFeatures, options)
   }
 
   /** Raises or lowers the finalized levels of features. */
@@ -577,17 +517,14 @@ export class Admin implements AsyncDisposable {
     request: features.UpdateFeaturesRequest,
     options?: O,
   ): Promise<Results<O, features.FeatureUpdate, features.FeatureUpdate>> {
-    return (
-      refusal('admin.updateFeatures', request, options) ??
-      features.updateFeatures(this.#core, request, options)
-    )
+    return this.#call('admin.updateFeatures', features.updateFeatures<O>, request, options)
   }
 
   // Backup
 
   /** Returns the state of the backup. Undefined if there is none, as on Apache Kafka. */
   describeBackup(options?: AdminCallOptions): Promise<BackupDescription | undefined> {
-    return refusal('admin.describeBackup', options) ?? describeBackup(this.#core, options)
+    return this.#call('admin.describeBackup', describeBackup, options)
   }
 
   /**
@@ -596,7 +533,7 @@ export class Admin implements AsyncDisposable {
    * INVALID_CONFIG if the cluster has no backup.
    */
   backUpNow(options?: AdminCallOptions): Promise<BackupDescription> {
-    return refusal('admin.backUpNow', options) ?? backUpNow(this.#core, options)
+    return this.#call('admin.backUpNow', backUpNow, options)
   }
 
   // Recovery from a lost quorum
@@ -606,7 +543,7 @@ export class Admin implements AsyncDisposable {
    * INVALID_REQUEST if the cluster has a quorum. Klamm only; needs Alter on the cluster.
    */
   describeRecovery(options?: DescribeRecoveryOptions): Promise<RecoveryPlan> {
-    return refusal('admin.describeRecovery', options) ?? describeRecovery(this.#core, options)
+    return this.#call('admin.describeRecovery', describeRecovery, options)
   }
 
   /**
@@ -616,7 +553,7 @@ export class Admin implements AsyncDisposable {
    * outdated.
    */
   recoverQuorum(options: RecoverQuorumOptions): Promise<RecoveryPlan> {
-    return refusal('admin.recoverQuorum', options) ?? recoverQuorum(this.#core, options)
+    return this.#call('admin.recoverQuorum', recoverQuorum, options)
   }
 
   // ACLs, quotas and SCRAM users
@@ -626,10 +563,7 @@ export class Admin implements AsyncDisposable {
     filter?: acls.AclFilter,
     options?: AdminCallOptions,
   ): Promise<acls.AclDescription[]> {
-    return (
-      refusal('admin.describeAcls', filter, options) ??
-      acls.describeAcls(this.#core, filter, options)
-    )
+    return this.#call('admin.describeAcls', acls.describeAcls, filter, options)
   }
 
   /** Creates ACLs, and resolves with them. */
@@ -637,9 +571,7 @@ export class Admin implements AsyncDisposable {
     given: readonly acls.Acl[],
     options?: O,
   ): Promise<Results<O, acls.Acl, acls.Acl>> {
-    return (
-      refusal('admin.createAcls', given, options) ?? acls.createAcls(this.#core, given, options)
-    )
+    return this.#call('admin.createAcls', acls.createAcls<O>, given, options)
   }
 
   /** Deletes the ACLs that match the filters, and resolves with those that each filter deleted. */
@@ -647,9 +579,7 @@ export class Admin implements AsyncDisposable {
     filters: readonly acls.AclFilter[],
     options?: O,
   ): Promise<Results<O, acls.AclFilter, readonly acls.AclDescription[]>> {
-    return (
-      refusal('admin.deleteAcls', filters, options) ?? acls.deleteAcls(this.#core, filters, options)
-    )
+    return this.#call('admin.deleteAcls', acls.deleteAcls<O>, filters, options)
   }
 
   /**
@@ -660,10 +590,7 @@ export class Admin implements AsyncDisposable {
     filter?: Parameters<typeof quotas.describeQuotas>[1],
     options?: AdminCallOptions,
   ): Promise<quotas.ClientQuota[]> {
-    return (
-      refusal('admin.describeQuotas', filter, options) ??
-      quotas.describeQuotas(this.#core, filter, options)
-    )
+    return this.#call('admin.describeQuotas', quotas.describeQuotas, filter, options)
   }
 
   /** Sets or removes client quotas. */
@@ -671,10 +598,7 @@ export class Admin implements AsyncDisposable {
     request: quotas.AlterQuotasRequest,
     options?: O,
   ): Promise<Results<O, quotas.QuotaToAlter, quotas.QuotaToAlter>> {
-    return (
-      refusal('admin.alterQuotas', request, options) ??
-      quotas.alterQuotas(this.#core, request, options)
-    )
+    return this.#call('admin.alterQuotas', quotas.alterQuotas<O>, request, options)
   }
 
   /** Describes the SCRAM credentials of the given users. Default: all users. */
@@ -682,9 +606,11 @@ export class Admin implements AsyncDisposable {
     users?: readonly string[],
     options?: O,
   ): Promise<Results<O, string, scramUsers.ScramUser>> {
-    return (
-      refusal('admin.describeScramUsers', options) ??
-      scramUsers.describeScramUsers(this.#core, users, options)
+    return this.#callOn(
+      'admin.describeScramUsers',
+      scramUsers.describeScramUsers<O>,
+      users,
+      options,
     )
   }
 
@@ -693,9 +619,16 @@ export class Admin implements AsyncDisposable {
     passwords: readonly scramUsers.ScramPassword[],
     options?: O,
   ): Promise<Results<O, string, string>> {
-    return (
-      refusal('admin.alterScramUsers', passwords, options) ??
-      scramUsers.alterScramUsers(this.#core, passwords, options)
-    )
+    return this.#call('admin.alterScramUsers', scramUsers.alterScramUsers<O>, passwords, options)
+  }
+
+  /** Calls `work`, unless one of its arguments has an unknown option. */
+  #call<A extends [unknown?, unknown?], R>(call: Call, work: Work<A, R>, ...args: A): Promise<R> {
+    return refusal(call, args[0], args[1]) ?? work(this.#core, ...args)
+  }
+
+  /** Like `#call`, where only the second argument has options. */
+  #callOn<A extends [unknown?, unknown?], R>(call: Call, work: Work<A, R>, ...args: A): Promise<R> {
+    return refusal(call, args[1]) ?? work(this.#core, ...args)
   }
 }

@@ -45,11 +45,9 @@ export async function describeBackup(
 ): Promise<BackupDescription | undefined> {
   const name = 'describing the backup'
   try {
-    return await settleOne(core, name, options, async ({ signal, remainingMs }) => {
-      const body = { makesPoint: false, timeoutMs: 0 }
-      const sent = { signal, timeoutMs: remainingMs() }
-      return descriptionOf(await core.brokers.request('any', Backup, body, sent), name)
-    })
+    return await settleOne(core, name, options, async ({ send }) =>
+      descriptionOf(await send('any', Backup, { makesPoint: false, timeoutMs: 0 }), name),
+    )
   } catch (error) {
     // Apache Kafka.
     const unsupported = ['ERR_UNSUPPORTED_VERSION', 'UNSUPPORTED_VERSION']

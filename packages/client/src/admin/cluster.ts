@@ -1,20 +1,13 @@
 // Cluster operations: brokers, the controller quorum and leader elections.
 
 import type { Uuid } from '@klamm/base'
-import {
-  DescribeCluster,
-  DescribeQuorum,
-  type DescribeQuorumResponse,
-  ElectLeaders,
-  type ItemOf,
-  UnregisterBroker,
-} from '@klamm/protocol'
+import { DescribeCluster, DescribeQuorum, ElectLeaders, UnregisterBroker } from '@klamm/protocol'
 import { type AutopilotStatus, autopilotStatusOf } from '@klamm/protocol/autopilot-status'
 import type { ClockSkew, DemotedBroker, HealthNotice } from '@klamm/protocol/cluster-health'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import type { TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy } from './results.ts'
+import { errorOf, resultsFor, throwIfFailed } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -76,8 +69,8 @@ export function describeCluster(
   core: ClientCore,
   options: DescribeClusterOptions = {},
 ): Promise<ClusterDescription> {
-  return settleOne(core, describing, options, ({ signal, remainingMs }) =>
-    describeClusterOnce(core, { ...options, signal, timeoutMs: remainingMs() }),
+  return settleOne(core, describing, options, ({ limits }) =>
+    describeClusterOnce(core, { ...options, ...limits() }),
   )
 }
 
@@ -102,8 +95,7 @@ export async function describeClusterOnce(
     signal,
     timeoutMs,
   })
-  const error = errorOf(response.errorCode, response.errorMessage, describing)
-  if (error !== undefined) throw error
+  throwIfFailed(response, describing)
   const { clusterId, controllerId, klammNoController, klammClockSkews } = response
   const brokers = response.brokers
     .map(({ rack, ...broker }) => ({ ...broker, rack: rack ?? undefined }))
@@ -145,8 +137,6 @@ export interface QuorumDescription {
   readonly observers: readonly QuorumReplica[]
 }
 
-type QuorumPartition = ItemOf<ItemOf<DescribeQuorumResponse['topics']>['partitions']>
-
 /**
  * Describes the controller quorum. Rejects with ERR_UNSUPPORTED_VERSION if the API is unsupported.
  */
@@ -155,16 +145,13 @@ export function describeQuorum(
   options?: AdminCallOptions,
 ): Promise<QuorumDescription> {
   const name = 'describing the quorum'
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
+  return settleOne(core, name, options, async ({ send }) => {
     const partitions = [{ partitionIndex: 0 }]
     const body = { topics: [{ topicName: '__cluster_metadata', partitions }] }
-    const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request('any', DescribeQuorum, body, sent)
-    const partition: QuorumPartition | undefined = response.topics[0]?.partitions[0]
-    const error =
-      errorOf(response.errorCode, response.errorMessage, name) ??
-      errorOf(partition?.errorCode ?? 0, partition?.errorMessage ?? null, name)
-    if (error !== undefined) throw error
+    const response = await send('any', DescribeQuorum, body)
+    const partition = response.topics[0]?.partitions[0]
+    throwIfFailed(response, name)
+    if (partition !== undefined) throwIfFailed(partition, name)
     return {
       leaderId: partition?.leaderId ?? -1,
       leaderEpoch: partition?.leaderEpoch ?? -1,
@@ -195,29 +182,24 @@ export function electLeaders<O extends ManyOptions>(
     `electing a leader for ${topic}-${partition}`
   const settings = { name: nameOf, isRetriable: shouldRetryElection }
   return settleMany(core, partitions, options, settings, async (pending, deadline) => {
-    const timeoutMs = deadline.remainingMs()
-    const byTopic = groupedBy(pending, ({ topic }) => topic)
+    const byTopic = Map.groupBy(pending, ({ topic }) => topic)
     const body = {
       electionType: electionType === 'preferred' ? 0 : 1,
       topicPartitions: [...byTopic].map(([topic, ofTopic]) => ({
         topic,
         partitions: ofTopic.map(({ partition }) => partition),
       })),
-      timeoutMs: Math.floor(timeoutMs),
+      timeoutMs: Math.floor(deadline.remainingMs()),
     }
-    const sent = { signal: deadline.signal, timeoutMs }
-    const response = await core.brokers.request('any', ElectLeaders, body, sent)
-    const whole = errorOf(response.errorCode, null, 'electing leaders')
-    if (whole !== undefined) throw whole
-    const results = new Map<TopicPartition, TopicPartition | KafkaError>()
-    for (const key of pending) {
+    const response = await deadline.send('any', ElectLeaders, body)
+    throwIfFailed(response, 'electing leaders')
+    return resultsFor(pending, key => {
       const topic = response.replicaElectionResults.find(each => each.topic === key.topic)
       const answer = topic?.partitionResult.find(each => each.partitionId === key.partition)
-      if (answer === undefined) continue
+      if (answer === undefined) return undefined
       const error = errorOf(answer.errorCode, answer.errorMessage, nameOf(key), key)
-      results.set(key, error === undefined || error.code === 'ELECTION_NOT_NEEDED' ? key : error)
-    }
-    return results
+      return error === undefined || error.code === 'ELECTION_NOT_NEEDED' ? key : error
+    })
   })
 }
 
@@ -239,11 +221,7 @@ export async function unregisterBroker(
   options?: AdminCallOptions,
 ): Promise<void> {
   const name = `unregistering broker ${brokerId}`
-  await settleOne(core, name, options, async ({ signal, remainingMs }) => {
-    const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request('any', UnregisterBroker, { brokerId }, sent)
-    const { errorCode, errorMessage } = response
-    const error = errorOf(errorCode, errorMessage, name, { brokerId })
-    if (error !== undefined) throw error
+  await settleOne(core, name, options, async ({ send }) => {
+    throwIfFailed(await send('any', UnregisterBroker, { brokerId }), name, { brokerId })
   })
 }

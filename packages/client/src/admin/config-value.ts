@@ -2,7 +2,3 @@
 
 /** The value of a config. Numbers and booleans are sent as text. */
 export type ConfigValue = string | number | boolean
-
-export function textOf(value: ConfigValue): string {
-  return `${value}`
-}

@@ -10,10 +10,11 @@ import {
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import type { Target } from '../network/brokers.ts'
-import { type ConfigValue, textOf } from './config-value.ts'
-import { errorOf, groupedBy, requestEach } from './results.ts'
+import type { ConfigValue } from './config-value.ts'
+import { errorOf, requestEach, resultsFor, throwIfFailed } from './results.ts'
 import {
   type AdminCallOptions,
+  type Deadline,
   type ManyOptions,
   type Results,
   settleMany,
@@ -124,10 +125,8 @@ export function describeConfigs<O extends ManyOptions>(
 ): Promise<Results<O, ConfigsToDescribe, ResourceConfigs>> {
   const { resources, includeSynonyms = false, includeDocumentation = false } = query
   const settings = { name: (resource: ConfigResource) => `configs of ${textOfResource(resource)}` }
-  return settleMany(core, resources, options, settings, async (pending, deadline) => {
-    await refreshUnknownBrokers(core, pending, deadline)
-    const shares = groupedBy(pending, brokerOf)
-    return requestEach(shares, async (brokerId, share) => {
+  return settleMany(core, resources, options, settings, (pending, deadline) =>
+    requestOwners(core, pending, deadline, async (target, share) => {
       const body = {
         resources: share.map(({ type, name, configNames }) => ({
           resourceType: resourceTypes[type],
@@ -137,36 +136,20 @@ export function describeConfigs<O extends ManyOptions>(
         includeSynonyms,
         includeDocumentation,
       }
-      const { signal } = deadline
-      const sent = { signal, timeoutMs: deadline.remainingMs() }
-      const target = targetOf(brokerId)
-      const { results } = await core.brokers.request(target, DescribeConfigs, body, sent)
-      return matched(share, results, 'describing configs of', result => {
-        return new Map(result.configs.map(config => [config.name, entryOf(config)]))
+      const { results } = await deadline.send(target, DescribeConfigs, body)
+      return resultsFor(share, resource => {
+        const result = results.find(each => isSame(each, resource))
+        if (result === undefined) return undefined
+        const text = `describing configs of ${textOfResource(resource)}`
+        const error = errorOf(result.errorCode, result.errorMessage, text, topicOf(resource))
+        const configs = new Map(result.configs.map(config => [config.name, entryOf(config)]))
+        return error ?? { type: resource.type, name: resource.name, configs }
       })
-    })
-  })
+    }),
+  )
 }
 
 type Described = ItemOf<DescribeConfigsResponse['results']>
-
-function matched(
-  share: readonly ConfigsToDescribe[],
-  results: readonly Described[],
-  what: string,
-  configsOf: (result: Described) => ReadonlyMap<string, ConfigEntry>,
-): Map<ConfigsToDescribe, ResourceConfigs | KafkaError> {
-  const found = new Map<ConfigsToDescribe, ResourceConfigs | KafkaError>()
-  for (const resource of share) {
-    const { type, name } = resource
-    const result = results.find(each => isSame(each, resource))
-    if (result === undefined) continue
-    const text = `${what} ${textOfResource(resource)}`
-    const error = errorOf(result.errorCode, result.errorMessage, text, topicOf(resource))
-    found.set(resource, error ?? { type, name, configs: configsOf(result) })
-  }
-  return found
-}
 
 function entryOf(config: ItemOf<Described['configs']>): ConfigEntry {
   const source = sources[config.configSource] ?? 'unknown'
@@ -216,10 +199,8 @@ export function alterConfigs<O extends ManyOptions>(
   const settings = { name: (resource: ConfigResource) => `configs of ${textOfResource(resource)}` }
   // A queue also records unchanged settings, whose failure delays no work.
   const quiet = { ...settings, isQuiet: true }
-  return settleMany(core, resources, options, quiet, async (pending, deadline) => {
-    await refreshUnknownBrokers(core, pending, deadline)
-    const shares = groupedBy(pending, brokerOf)
-    return requestEach(shares, async (brokerId, share) => {
+  return settleMany(core, resources, options, quiet, (pending, deadline) =>
+    requestOwners(core, pending, deadline, async (target, share) => {
       const body = {
         resources: share.map(({ type, name, configs }) => ({
           resourceType: resourceTypes[type],
@@ -228,27 +209,23 @@ export function alterConfigs<O extends ManyOptions>(
         })),
         validateOnly,
       }
-      const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-      const target = targetOf(brokerId)
-      const response = await core.brokers.request(target, IncrementalAlterConfigs, body, sent)
-      const results = new Map<ConfigsToAlter, ConfigResource | KafkaError>()
-      for (const resource of share) {
+      const response = await deadline.send(target, IncrementalAlterConfigs, body)
+      return resultsFor(share, resource => {
         const result = response.responses.find(each => isSame(each, resource))
-        if (result === undefined) continue
+        if (result === undefined) return undefined
         const text = `altering configs of ${textOfResource(resource)}`
         const error = errorOf(result.errorCode, result.errorMessage, text, topicOf(resource))
-        results.set(resource, error ?? { type: resource.type, name: resource.name })
-      }
-      return results
-    })
-  })
+        return error ?? { type: resource.type, name: resource.name }
+      })
+    }),
+  )
 }
 
 function changeOf(name: string, change: ConfigChange) {
   if (change === null) return { name, configOperation: 1, value: null }
-  if (typeof change !== 'object') return { name, configOperation: 0, value: textOf(change) }
-  if ('append' in change) return { name, configOperation: 2, value: textOf(change.append) }
-  return { name, configOperation: 3, value: textOf(change.subtract) }
+  if (typeof change !== 'object') return { name, configOperation: 0, value: `${change}` }
+  if ('append' in change) return { name, configOperation: 2, value: `${change.append}` }
+  return { name, configOperation: 3, value: `${change.subtract}` }
 }
 
 /**
@@ -261,12 +238,10 @@ export function listConfigResources(
   options?: AdminCallOptions,
 ): Promise<ConfigResource[]> {
   const name = 'listing config resources'
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
-    const sent = { signal, timeoutMs: remainingMs() }
+  return settleOne(core, name, options, async ({ send }) => {
     const body = { resourceTypes: types.map(type => resourceTypes[type]) }
-    const response = await core.brokers.request('any', ListConfigResources, body, sent)
-    const error = errorOf(response.errorCode, null, name)
-    if (error !== undefined) throw error
+    const response = await send('any', ListConfigResources, body)
+    throwIfFailed(response, name)
     return response.configResources.flatMap(({ resourceName, resourceType }) => {
       const type = typeNames.get(resourceType as 2)
       return type === undefined ? [] : [{ type, name: resourceName }]
@@ -283,18 +258,17 @@ function brokerOf({ type, name }: ConfigResource): number {
   return isOfBroker && /^\d+$/.test(name) ? Number(name) : -1
 }
 
-function targetOf(brokerId: number): Target {
-  return brokerId === -1 ? 'any' : brokerId
-}
-
-/** Refreshes metadata if the address of a target broker is unknown. */
-async function refreshUnknownBrokers(
+/** Sends each broker one request for its resources. Refreshes metadata if one is unknown. */
+async function requestOwners<K extends ConfigResource, T>(
   core: ClientCore,
-  resources: readonly ConfigResource[],
-  { signal }: { readonly signal: AbortSignal | undefined },
-): Promise<void> {
-  const ids = resources.map(brokerOf).filter(id => id >= 0)
-  if (ids.some(id => !core.metadata.brokers.has(id))) await core.metadata.refresh(signal)
+  resources: readonly K[],
+  { signal }: Deadline,
+  ask: (target: Target, share: readonly K[]) => Promise<ReadonlyMap<K, T | KafkaError>>,
+): Promise<Map<K, T | KafkaError>> {
+  const shares = Map.groupBy(resources, brokerOf)
+  const isUnknown = (id: number): boolean => id >= 0 && !core.metadata.brokers.has(id)
+  if ([...shares.keys()].some(isUnknown)) await core.metadata.refresh(signal)
+  return requestEach(shares, (id, share) => ask(id === -1 ? 'any' : id, share))
 }
 
 function isSame(

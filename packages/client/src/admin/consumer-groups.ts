@@ -8,7 +8,6 @@ import {
   errorCodes,
   type ItemOf,
 } from '@klamm/protocol'
-import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { GroupDescription, MemberDescription } from './group-description.ts'
 import { errorOf } from './results.ts'
@@ -28,7 +27,6 @@ const groupProtocols = ['classic', 'consumer'] as const
  * that protocol.
  */
 export async function describeConsumerGroups(
-  core: ClientCore,
   brokerId: number,
   groupIds: readonly string[],
   deadline: Deadline,
@@ -36,9 +34,8 @@ export async function describeConsumerGroups(
   const results = new Map<string, GroupDescription | KafkaError>()
   if (groupIds.length === 0) return results
   const body = { groupIds, includeAuthorizedOperations: false }
-  const options = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
   try {
-    const { groups } = await core.brokers.request(brokerId, ConsumerGroupDescribe, body, options)
+    const { groups } = await deadline.send(brokerId, ConsumerGroupDescribe, body)
     for (const group of groups) {
       const { groupId, errorCode, errorMessage } = group
       if (errorCode === errorCodes.GROUP_ID_NOT_FOUND) continue
@@ -87,7 +84,7 @@ function memberOf(member: Member): MemberDescription {
   }
 }
 
-function partitionsOf({ topicPartitions }: Member['assignment']) {
+export function partitionsOf({ topicPartitions }: Member['assignment']) {
   return topicPartitions.map(({ topicName, partitions }) => {
     return { topic: topicName, partitions: partitions.toSorted((a, b) => a - b) }
   })

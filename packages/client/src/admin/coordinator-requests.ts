@@ -4,7 +4,7 @@ import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { CoordinatorType } from '../metadata/coordinators.ts'
-import { groupedBy, isItemError, requestEach } from './results.ts'
+import { isItemError, requestEach } from './results.ts'
 import type { Deadline } from './retry-loop.ts'
 
 /** Sends each coordinator one request for its groups or transactional ids. */
@@ -18,16 +18,15 @@ export async function requestCoordinators<T>(
   const failed = new Map<string, KafkaError>()
   const coordinators = new Map<string, number>()
   const find = async (key: string): Promise<void> => {
-    const options = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
     try {
-      coordinators.set(key, await core.coordinators.find(type, key, options))
+      coordinators.set(key, await core.coordinators.find(type, key, deadline.limits()))
     } catch (error) {
       if (!isItemError(error)) throw error
       failed.set(key, error)
     }
   }
   await Promise.all(keys.map(find))
-  const shares = groupedBy(coordinators.keys(), key => coordinators.get(key) ?? -1)
+  const shares = Map.groupBy(coordinators.keys(), key => coordinators.get(key) ?? -1)
   const forget = (share: readonly string[]): void => {
     for (const key of share) core.coordinators.forget(type, key)
   }
@@ -52,11 +51,9 @@ export async function requestCoordinator<S extends ApiSchema>(
   },
 ): Promise<ResponseOf<S>> {
   const { schema, body, maxVersion, errorOf } = request
-  const { signal } = deadline
-  const options = { signal, timeoutMs: deadline.remainingMs() }
-  const brokerId = await core.coordinators.find('group', groupId, options)
+  const brokerId = await core.coordinators.find('group', groupId, deadline.limits())
   try {
-    const sent = { ...options, timeoutMs: deadline.remainingMs(), maxVersion }
+    const sent = { ...deadline.limits(), maxVersion }
     const response = await core.brokers.request(brokerId, schema, body, sent)
     const error = errorOf(response)
     if (error !== undefined) throw error
@@ -68,6 +65,6 @@ export async function requestCoordinator<S extends ApiSchema>(
   }
 }
 
-function isMoved({ code }: KafkaError): boolean {
+export function isMoved({ code }: KafkaError): boolean {
   return code === 'NOT_COORDINATOR' || code === 'COORDINATOR_NOT_AVAILABLE'
 }

@@ -3,6 +3,7 @@
 import type { Uuid } from '@klamm/base'
 import {
   DescribeTopicPartitions,
+  type DescribeTopicPartitionsRequest,
   type DescribeTopicPartitionsResponse,
   type ErrorName,
   errorNameOf,
@@ -14,7 +15,6 @@ import type { PartitionInfo, TopicInfo } from '../metadata/topic-info.ts'
 import { unique } from './results.ts'
 import {
   type AdminCallOptions,
-  type Deadline,
   type ManyOptions,
   type Results,
   settleMany,
@@ -52,11 +52,6 @@ export interface PagesOptions extends ListTopicsOptions {
 type TopicResponse = ItemOf<DescribeTopicPartitionsResponse['topics']>
 type Cursor = DescribeTopicPartitionsResponse['nextCursor']
 
-interface Page {
-  readonly topics: readonly TopicResponse[]
-  readonly nextCursor: Cursor
-}
-
 const defaultPageSize = 2_000
 
 /** Lists topic names, sorted. */
@@ -92,14 +87,8 @@ export function describeTopics<O extends ManyOptions>(
   const settings = { name: (name: string) => `describing ${name}` }
   return settleMany(core, unique(topics), options, settings, async (pending, deadline) => {
     const results = new Map<string, TopicDescription | KafkaError>()
-    const timeoutMs = deadline.remainingMs()
-    const { signal } = deadline
-    for await (const topic of describePaged(core, pending, defaultPageSize, {
-      signal,
-      timeoutMs,
-    })) {
-      const name = KafkaError.is(topic) ? topic.topic : topic.topic
-      if (name !== undefined) results.set(name, topic)
+    for await (const topic of describePaged(core, pending, defaultPageSize, deadline.limits())) {
+      if (topic.topic !== undefined) results.set(topic.topic, topic)
     }
     return results
   })
@@ -120,29 +109,35 @@ async function* describePaged(
     yield* fromMetadata(core, names, options)
     return
   }
+  const topics = names.map(name => ({ name }))
   let cursor: Cursor = null
   let open: { topic: TopicResponse; partitions: PartitionDescription[] } | undefined
   do {
-    const page: Page = await settleOne(core, 'describing topics', options, deadline =>
-      requestPage(core, names, pageSize, cursor, deadline),
+    const body: DescribeTopicPartitionsRequest = {
+      topics,
+      responsePartitionLimit: pageSize,
+      cursor,
+    }
+    const page = await settleOne(core, 'describing topics', options, ({ send }) =>
+      send('any', DescribeTopicPartitions, body),
     )
     for (const topic of page.topics) {
       // A topic may continue from the previous page.
       if (open?.topic.name !== topic.name) {
-        if (open !== undefined) yield finished(open)
+        if (open !== undefined) yield finished(open.topic, open.partitions)
         open = { topic, partitions: [] }
       }
       for (const partition of topic.partitions) open.partitions.push(partitionOf(partition))
     }
     cursor = page.nextCursor
   } while (cursor !== null)
-  if (open !== undefined) yield finished(open)
+  if (open !== undefined) yield finished(open.topic, open.partitions)
 }
 
 async function supportsPagination(core: ClientCore, options: AdminCallOptions): Promise<boolean> {
   try {
-    await settleOne(core, 'versions', options, ({ signal, remainingMs }) =>
-      core.brokers.versionFor('any', DescribeTopicPartitions, { signal, timeoutMs: remainingMs() }),
+    await settleOne(core, 'versions', options, ({ limits }) =>
+      core.brokers.versionFor('any', DescribeTopicPartitions, limits()),
     )
     return true
   } catch (error) {
@@ -151,26 +146,10 @@ async function supportsPagination(core: ClientCore, options: AdminCallOptions): 
   }
 }
 
-function requestPage(
-  core: ClientCore,
-  names: readonly string[],
-  pageSize: number,
-  cursor: Cursor,
-  { signal, remainingMs }: Deadline,
-): Promise<Page> {
-  const topics = names.map(name => ({ name }))
-  const body = { topics, responsePartitionLimit: pageSize, cursor }
-  const options = { signal, timeoutMs: remainingMs() }
-  return core.brokers.request('any', DescribeTopicPartitions, body, options)
-}
-
-function finished({
-  topic,
-  partitions,
-}: {
-  readonly topic: TopicResponse
-  readonly partitions: readonly PartitionDescription[]
-}): TopicDescription | KafkaError {
+function finished(
+  topic: TopicResponse,
+  partitions: readonly PartitionDescription[],
+): TopicDescription | KafkaError {
   const name = topic.name ?? ''
   if (topic.errorCode !== 0) return topicError(name, errorNameOf(topic.errorCode))
   const { topicId, isInternal } = topic

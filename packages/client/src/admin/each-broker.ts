@@ -25,8 +25,7 @@ export async function requestBrokers<T, O extends ManyOptions>(
   options: O | undefined,
   { name, brokerIds, ask }: EachBroker<T>,
 ): Promise<Results<O, number, T>> {
-  const { signal, timeoutMs } = options ?? {}
-  await settleOne(core, name, { signal, timeoutMs }, () => core.metadata.refresh(signal))
+  await settleOne(core, name, options, ({ signal }) => core.metadata.refresh(signal))
   const ids = brokerIds ?? [...core.metadata.brokers.keys()].sort((a, b) => a - b)
   const settings = { name: (id: number) => `${name} of broker ${id}` }
   return settleMany(core, [...new Set(ids)], options, settings, (pending, deadline) => {

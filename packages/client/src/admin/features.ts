@@ -3,7 +3,7 @@
 import { ApiVersions, UpdateFeatures } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
-import { errorOf } from './results.ts'
+import { errorOf, throwIfFailed } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -29,17 +29,15 @@ export function describeFeatures(
   asked: number | 'any' = 'any',
 ): Promise<FeatureDescription[]> {
   const name = 'describing features'
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
+  return settleOne(core, name, options, async ({ send }) => {
     const software = {
       clientSoftwareName: 'klamm',
       klammUnordered: false,
       clientSoftwareVersion: '0',
     }
     const body = { ...software, clusterId: null, nodeId: -1 }
-    const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request(asked, ApiVersions, body, sent)
-    const error = errorOf(response.errorCode, null, name)
-    if (error !== undefined) throw error
+    const response = await send(asked, ApiVersions, body)
+    throwIfFailed(response, name)
     const levels = new Map(
       response.finalizedFeatures.map(each => [each.name, each.maxVersionLevel]),
     )
@@ -80,16 +78,14 @@ export function updateFeatures<O extends ManyOptions>(
 ): Promise<Results<O, FeatureUpdate, FeatureUpdate>> {
   const nameOf = ({ name, level }: FeatureUpdate): string => `setting ${name} to ${level}`
   return settleMany(core, updates, options, { name: nameOf }, async (pending, deadline) => {
-    const timeoutMs = deadline.remainingMs()
     const featureUpdates = pending.map(({ name, level, kind = 'upgrade' }) => ({
       feature: name,
       maxVersionLevel: level,
       allowDowngrade: kind !== 'upgrade',
       upgradeType: upgradeTypes[kind],
     }))
-    const body = { timeoutMs: Math.floor(timeoutMs), featureUpdates, validateOnly }
-    const sent = { signal: deadline.signal, timeoutMs }
-    const response = await core.brokers.request('any', UpdateFeatures, body, sent)
+    const body = { timeoutMs: Math.floor(deadline.remainingMs()), featureUpdates, validateOnly }
+    const response = await deadline.send('any', UpdateFeatures, body)
     const { errorCode, errorMessage, results } = response
     return new Map<FeatureUpdate, FeatureUpdate | KafkaError>(
       pending.map(update => {

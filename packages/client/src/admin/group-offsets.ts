@@ -4,15 +4,16 @@
 import {
   type ItemOf,
   OffsetCommit,
+  type OffsetCommitResponse,
   OffsetDelete,
   OffsetFetch,
   type OffsetFetchResponse,
 } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { requestCoordinator } from './coordinator-requests.ts'
+import { isMoved, requestCoordinator } from './coordinator-requests.ts'
 import type { TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy } from './results.ts'
+import { errorOf, resultsFor, throwIfFailed } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -96,9 +97,8 @@ function offsetsOf(response: OffsetFetchResponse, name: string): GroupTopicOffse
   return found.map(({ name: topic, partitions }) => ({
     topic,
     partitions: partitions.map(each => {
-      const { partitionIndex: partition, errorCode } = each
-      const error = errorOf(errorCode, null, `${name}: ${topic}-${partition}`, { topic, partition })
-      if (error !== undefined) throw error
+      const partition = each.partitionIndex
+      throwIfFailed(each, `${name}: ${topic}-${partition}`, { topic, partition })
       return {
         partition,
         offset: each.committedOffset,
@@ -162,25 +162,16 @@ export async function setOffsets<O extends ManyOptions>(
       },
       maxVersion: lastVersionByName,
       // OffsetCommit has no group-level error field: such an error is repeated in every partition.
-      errorOf: answer =>
-        movedError(
-          answer.topics.flatMap(each => each.partitions),
-          groupId,
-        ),
+      errorOf: answer => movedError(answer, groupId),
     })
     const answers = response.topics.flatMap(each => each.partitions)
-    const results = new Map<OffsetToSet, OffsetToSet | KafkaError>()
-    for (const each of pending) {
+    return resultsFor(pending, each => {
       const { partition } = each
       const answer = answers.find(({ partitionIndex }) => partitionIndex === partition)
-      if (answer === undefined) continue
-      const error = errorOf(answer.errorCode, hintFor(answer.errorCode), nameOf(partition), {
-        topic,
-        partition,
-      })
-      results.set(each, error ?? each)
-    }
-    return results
+      if (answer === undefined) return undefined
+      const hint = hintFor(answer.errorCode)
+      return errorOf(answer.errorCode, hint, nameOf(partition), { topic, partition }) ?? each
+    })
   })
 }
 
@@ -199,13 +190,10 @@ export function checkOffsets(
  * Returns an error if the response shows that the group's coordinator has moved or is unavailable.
  * Only the error code of the first partition is checked.
  */
-function movedError(
-  partitions: readonly { readonly errorCode: number }[],
-  groupId: string,
-): KafkaError | undefined {
-  const error = errorOf(partitions[0]?.errorCode ?? 0, null, `offsets of group ${groupId}`)
-  const isMoved = error?.code === 'NOT_COORDINATOR' || error?.code === 'COORDINATOR_NOT_AVAILABLE'
-  return isMoved ? error : undefined
+function movedError({ topics }: OffsetCommitResponse, groupId: string): KafkaError | undefined {
+  const [first] = topics.flatMap(each => each.partitions)
+  const error = errorOf(first?.errorCode ?? 0, null, `offsets of group ${groupId}`)
+  return error && isMoved(error) ? error : undefined
 }
 
 /** Explains the error codes that the protocol uses for "this group has members". */
@@ -269,7 +257,7 @@ export async function deleteOffsets<O extends ManyOptions>(
     `deleting the offset of group ${groupId} in ${topic}-${partition}`
   const settings = { name: nameOf }
   return settleMany(core, keys, options, settings, async (pending, deadline) => {
-    const byTopic = groupedBy(pending, ({ topic }) => topic)
+    const byTopic = Map.groupBy(pending, ({ topic }) => topic)
     const response = await requestCoordinator(core, groupId, deadline, {
       schema: OffsetDelete,
       body: {
@@ -281,16 +269,14 @@ export async function deleteOffsets<O extends ManyOptions>(
       },
       errorOf: ({ errorCode }) => errorOf(errorCode, null, `deleting offsets of group ${groupId}`),
     })
-    const results = new Map<TopicPartition, TopicPartition | KafkaError>()
-    for (const key of pending) {
+    return resultsFor(pending, key => {
       const topic = response.topics.find(({ name }) => name === key.topic)
       const answer = topic?.partitions.find(
         ({ partitionIndex }) => partitionIndex === key.partition,
       )
-      if (answer === undefined) continue
-      results.set(key, errorOf(answer.errorCode, null, nameOf(key), key) ?? key)
-    }
-    return results
+      if (answer === undefined) return undefined
+      return errorOf(answer.errorCode, null, nameOf(key), key) ?? key
+    })
   })
 }
 

@@ -49,10 +49,9 @@ export async function listGroupsByBroker<O extends ListGroupsOptions>(
   const name = 'groups'
   return requestBrokers(core, options, {
     name,
-    async ask(brokerId, { signal, remainingMs }) {
+    async ask(brokerId, { send }) {
       const body = { statesFilter: options?.states ?? [], typesFilter: options?.types ?? [] }
-      const sent = { signal, timeoutMs: remainingMs() }
-      const response = await core.brokers.request(brokerId, ListGroups, body, sent)
+      const response = await send(brokerId, ListGroups, body)
       const groups = response.groups.map(({ groupId, protocolType, groupState, groupType }) => {
         return { groupId, protocolType, state: groupState, groupType }
       })
@@ -82,8 +81,7 @@ export function describeGroups<O extends ManyOptions>(
   return settleMany(core, unique(groupIds), options, settings, (pending, deadline) =>
     requestCoordinators(core, pending, deadline, async (brokerId, share) => {
       const body = { groups: share, includeAuthorizedOperations: false }
-      const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-      const response = await core.brokers.request(brokerId, DescribeGroups, body, sent)
+      const response = await deadline.send(brokerId, DescribeGroups, body)
       const results = new Map(
         response.groups.map(group => {
           const { groupId, errorCode, errorMessage } = group
@@ -98,10 +96,7 @@ export function describeGroups<O extends ManyOptions>(
           each => each.errorCode === errorCodes.GROUP_ID_NOT_FOUND || each.groupState === 'Dead',
         )
         .map(({ groupId }) => groupId)
-      return new Map([
-        ...results,
-        ...(await describeConsumerGroups(core, brokerId, others, deadline)),
-      ])
+      return new Map([...results, ...(await describeConsumerGroups(brokerId, others, deadline))])
     }),
   )
 }
@@ -164,9 +159,8 @@ export function deleteGroups<O extends ManyOptions>(
   const settings = { name: (groupId: string) => `deleting group ${groupId}` }
   return settleMany(core, unique(groupIds), options, settings, (pending, deadline) =>
     requestCoordinators(core, pending, deadline, async (brokerId, share) => {
-      const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
       const body = { groupsNames: share }
-      const response = await core.brokers.request(brokerId, DeleteGroups, body, sent)
+      const response = await deadline.send(brokerId, DeleteGroups, body)
       return new Map<string, string | KafkaError>(
         response.results.map(({ groupId, errorCode }) => {
           return [groupId, errorOf(errorCode, null, `deleting group ${groupId}`) ?? groupId]

@@ -100,9 +100,7 @@ export async function abortTransaction(
   }
   await settleMany(core, [hanging], options, { name: () => name }, (pending, deadline) =>
     requestLeaders(core, pending, deadline, async brokerId => {
-      const sent = { signal, timeoutMs: deadline.remainingMs() }
-      const body = { markers: [marker] }
-      const { markers } = await core.brokers.request(brokerId, WriteTxnMarkers, body, sent)
+      const { markers } = await deadline.send(brokerId, WriteTxnMarkers, { markers: [marker] })
       const results = markers[0]?.topics[0]?.partitions ?? []
       const where = { topic, partition, brokerId }
       return new Map(

@@ -4,7 +4,7 @@ import { errorNameOf, isInvalidMetadata } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { TopicInfo } from '../metadata/topic-info.ts'
-import { groupedBy, isItemError, requestEach, unique } from './results.ts'
+import { isItemError, requestEach, unique } from './results.ts'
 import type { Deadline } from './retry-loop.ts'
 
 export interface TopicPartition {
@@ -26,7 +26,7 @@ export async function requestLeaders<K extends TopicPartition, T>(
     if (KafkaError.is(leader)) results.set(partition, leader)
     else withLeader.push(partition)
   }
-  const shares = groupedBy(withLeader, partition => leaders.get(partition) as number)
+  const shares = Map.groupBy(withLeader, partition => leaders.get(partition) as number)
   const invalidate = (share: readonly K[]): void => {
     for (const topic of unique(share.map(each => each.topic))) core.metadata.invalidate(topic)
   }
@@ -41,13 +41,13 @@ export async function requestLeaders<K extends TopicPartition, T>(
 async function leadersOf<K extends TopicPartition>(
   core: ClientCore,
   partitions: readonly K[],
-  { signal, remainingMs }: Deadline,
+  { limits }: Deadline,
 ): Promise<Map<K, number | KafkaError>> {
   const names = unique(partitions.map(({ topic }) => topic))
   const known = new Map<string, TopicInfo | KafkaError>()
   const learn = async (name: string): Promise<void> => {
     try {
-      known.set(name, await core.metadata.topic(name, { signal, timeoutMs: remainingMs() }))
+      known.set(name, await core.metadata.topic(name, limits()))
     } catch (error) {
       if (!isItemError(error)) throw error
       known.set(name, error)

@@ -5,7 +5,7 @@ import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import { requestBrokers } from './each-broker.ts'
 import type { TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy, requestEach } from './results.ts'
+import { errorOf, requestEach, resultsFor } from './results.ts'
 import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 /** The size and the lag of a replica in a log directory. */
@@ -49,16 +49,15 @@ export function describeLogDirs<O extends ManyOptions>(
   { brokerIds, partitions }: DescribeLogDirsQuery = {},
   options?: O,
 ): Promise<Results<O, number, BrokerLogDirs>> {
-  const byTopic = partitions && groupedBy(partitions, ({ topic }) => topic)
+  const byTopic = partitions && Map.groupBy(partitions, ({ topic }) => topic)
   const topics =
     byTopic === undefined ? null : [...byTopic].map(([topic, of]) => numbered(topic, of))
   const name = 'log directories'
   return requestBrokers(core, options, {
     name,
     brokerIds,
-    async ask(brokerId, { signal, remainingMs }) {
-      const sent = { signal, timeoutMs: remainingMs() }
-      const response = await core.brokers.request(brokerId, DescribeLogDirs, { topics }, sent)
+    async ask(brokerId, { send }) {
+      const response = await send(brokerId, DescribeLogDirs, { topics })
       const error = errorOf(response.errorCode, null, name, { brokerId })
       const logDirs = response.results.map(result => ({
         path: result.logDir,
@@ -99,25 +98,22 @@ export async function alterReplicaLogDirs<O extends ManyOptions>(
     `moving ${topic}-${partition} on broker ${brokerId} to ${path}`
   return settleMany(core, replicas, options, { name: nameOf }, (pending, deadline) =>
     requestEach(
-      groupedBy(pending, each => each.brokerId),
+      Map.groupBy(pending, each => each.brokerId),
       async (brokerId, share) => {
-        const dirs = [...groupedBy(share, ({ path }) => path)].map(([path, ofPath]) => ({
+        const dirs = [...Map.groupBy(share, ({ path }) => path)].map(([path, ofPath]) => ({
           path,
-          topics: [...groupedBy(ofPath, ({ topic }) => topic)].map(([name, ofTopic]) => {
+          topics: [...Map.groupBy(ofPath, ({ topic }) => topic)].map(([name, ofTopic]) => {
             return { name, partitions: ofTopic.map(({ partition }) => partition) }
           }),
         }))
-        const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-        const response = await core.brokers.request(brokerId, AlterReplicaLogDirs, { dirs }, sent)
-        const results = new Map<ReplicaToMove, ReplicaToMove | KafkaError>()
-        for (const key of share) {
+        const response = await deadline.send(brokerId, AlterReplicaLogDirs, { dirs })
+        return resultsFor(share, key => {
           const answer = response.results
             .find(({ topicName }) => topicName === key.topic)
             ?.partitions.find(({ partitionIndex }) => partitionIndex === key.partition)
-          if (answer === undefined) continue
-          results.set(key, errorOf(answer.errorCode, null, nameOf(key), key) ?? key)
-        }
-        return results
+          if (answer === undefined) return undefined
+          return errorOf(answer.errorCode, null, nameOf(key), key) ?? key
+        })
       },
     ),
   )

@@ -3,9 +3,8 @@
 
 import { LeaveGroup, ShareGroupHeartbeat } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import type { KafkaError } from '../errors.ts'
 import { requestCoordinator } from './coordinator-requests.ts'
-import { errorOf } from './results.ts'
+import { errorOf, resultsFor } from './results.ts'
 import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 /** Identifies a member by its `memberId` or, if static, by its `groupInstanceId`. */
@@ -38,14 +37,12 @@ export function removeMembers<O extends ManyOptions>(
       body: { groupId, memberId: '', members: leaving },
       errorOf: ({ errorCode }) => errorOf(errorCode, null, `removing members from ${groupId}`),
     })
-    const results = new Map<MemberToRemove, MemberToRemove | KafkaError>()
-    for (const [index, member] of pending.entries()) {
+    return resultsFor(pending, (member, index) => {
       // The response lists the members in request order.
       const answer = response.members[index]
-      if (answer === undefined) continue
-      results.set(member, errorOf(answer.errorCode, null, nameOf(member)) ?? member)
-    }
-    return results
+      if (answer === undefined) return undefined
+      return errorOf(answer.errorCode, null, nameOf(member)) ?? member
+    })
   })
 }
 

@@ -2,8 +2,7 @@
 
 import { AlterClientQuotas, DescribeClientQuotas } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import type { KafkaError } from '../errors.ts'
-import { errorOf } from './results.ts'
+import { errorOf, resultsFor, throwIfFailed } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -66,12 +65,10 @@ export function describeQuotas(
     const kind = wanted === 'any' ? 'any' : match === null ? 'default' : 'exact'
     return [{ entityType: entityTypes[type], matchType: matchTypes[kind], match }]
   })
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
+  return settleOne(core, name, options, async ({ send }) => {
     const body = { components, strict: components.length > 0 }
-    const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request('any', DescribeClientQuotas, body, sent)
-    const error = errorOf(response.errorCode, response.errorMessage, name)
-    if (error !== undefined) throw error
+    const response = await send('any', DescribeClientQuotas, body)
+    throwIfFailed(response, name)
     return (response.entries ?? []).map(({ entity, values }) => ({
       entity: Object.fromEntries(
         entity.map(({ entityType, entityName }) => {
@@ -103,17 +100,14 @@ export function alterQuotas<O extends ManyOptions>(
       }),
     }))
     const body = { entries, validateOnly }
-    const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-    const response = await core.brokers.request('any', AlterClientQuotas, body, sent)
+    const response = await deadline.send('any', AlterClientQuotas, body)
     const answers = new Map(response.entries.map(each => [keyOf(each.entity), each]))
-    const results = new Map<QuotaToAlter, QuotaToAlter | KafkaError>()
-    for (const quota of pending) {
+    return resultsFor(pending, quota => {
       const answer = answers.get(keyOf(partsOf(quota.entity)))
-      if (answer === undefined) continue
+      if (answer === undefined) return undefined
       const error = errorOf(answer.errorCode, answer.errorMessage, nameOf(quota))
-      results.set(quota, error ?? quota)
-    }
-    return results
+      return error ?? quota
+    })
   })
 }
 

@@ -2,9 +2,8 @@
 
 import { AlterPartitionReassignments, ListPartitionReassignments } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import type { KafkaError } from '../errors.ts'
 import type { TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy } from './results.ts'
+import { errorOf, resultsFor, throwIfFailed } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -29,10 +28,9 @@ export function alterPartitionReassignments<O extends ManyOptions>(
 ): Promise<Results<O, ReassignmentToMake, TopicPartition>> {
   const nameOf = ({ topic, partition }: TopicPartition): string => `moving ${topic}-${partition}`
   return settleMany(core, partitions, options, { name: nameOf }, async (pending, deadline) => {
-    const timeoutMs = deadline.remainingMs()
-    const byTopic = groupedBy(pending, ({ topic }) => topic)
+    const byTopic = Map.groupBy(pending, ({ topic }) => topic)
     const body = {
-      timeoutMs: Math.floor(timeoutMs),
+      timeoutMs: Math.floor(deadline.remainingMs()),
       allowReplicationFactorChange: true,
       topics: [...byTopic].map(([name, ofTopic]) => ({
         name,
@@ -41,22 +39,18 @@ export function alterPartitionReassignments<O extends ManyOptions>(
         }),
       })),
     }
-    const sent = { signal: deadline.signal, timeoutMs }
-    const response = await core.brokers.request('any', AlterPartitionReassignments, body, sent)
-    const whole = errorOf(response.errorCode, response.errorMessage, 'moving partitions')
-    if (whole !== undefined) throw whole
-    const results = new Map<ReassignmentToMake, TopicPartition | KafkaError>()
-    for (const key of pending) {
+    const response = await deadline.send('any', AlterPartitionReassignments, body)
+    throwIfFailed(response, 'moving partitions')
+    return resultsFor(pending, key => {
       const { topic, partition } = key
       const answer = response.responses
         .find(({ name }) => name === topic)
         ?.partitions.find(({ partitionIndex }) => partitionIndex === partition)
-      if (answer === undefined) continue
+      if (answer === undefined) return undefined
       const about = { topic, partition }
       const error = errorOf(answer.errorCode, answer.errorMessage, nameOf(key), about)
-      results.set(key, error ?? about)
-    }
-    return results
+      return error ?? about
+    })
   })
 }
 
@@ -74,20 +68,17 @@ export function listPartitionReassignments(
   options?: AdminCallOptions,
 ): Promise<OngoingReassignment[]> {
   const name = 'listing reassignments'
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
-    const timeoutMs = remainingMs()
-    const byTopic = partitions && groupedBy(partitions, ({ topic }) => topic)
+  return settleOne(core, name, options, async ({ send, remainingMs }) => {
+    const byTopic = partitions && Map.groupBy(partitions, ({ topic }) => topic)
     const topics =
       byTopic &&
       [...byTopic].map(([topic, ofTopic]) => ({
         name: topic,
         partitionIndexes: ofTopic.map(({ partition }) => partition),
       }))
-    const body = { timeoutMs: Math.floor(timeoutMs), topics: topics ?? null }
-    const sent = { signal, timeoutMs }
-    const response = await core.brokers.request('any', ListPartitionReassignments, body, sent)
-    const error = errorOf(response.errorCode, response.errorMessage, name)
-    if (error !== undefined) throw error
+    const body = { timeoutMs: Math.floor(remainingMs()), topics: topics ?? null }
+    const response = await send('any', ListPartitionReassignments, body)
+    throwIfFailed(response, name)
     return response.topics.flatMap(topic =>
       topic.partitions.map(({ partitionIndex, ...replicas }) => {
         return { topic: topic.name, partition: partitionIndex, ...replicas }

@@ -2,9 +2,8 @@
 
 import { DeleteRecords, DescribeProducers } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import type { KafkaError } from '../errors.ts'
 import { requestLeaders, type TopicPartition } from './leaders.ts'
-import { errorOf } from './results.ts'
+import { errorOf, resultsFor } from './results.ts'
 import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
 /** A partition, and the offset below which its records are deleted. */
@@ -37,7 +36,6 @@ export function deleteTopicRecords<O extends ManyOptions>(
   const nameOf = ({ partition }: Key): string => `deleting records of ${topic}-${partition}`
   return settleMany(core, keys, options, { name: nameOf }, (pending, deadline) =>
     requestLeaders(core, pending, deadline, async (brokerId, share) => {
-      const timeoutMs = deadline.remainingMs()
       const body = {
         topics: [
           {
@@ -47,21 +45,18 @@ export function deleteTopicRecords<O extends ManyOptions>(
             }),
           },
         ],
-        timeoutMs: Math.floor(timeoutMs),
+        timeoutMs: Math.floor(deadline.remainingMs()),
       }
-      const sent = { signal: deadline.signal, timeoutMs }
-      const response = await core.brokers.request(brokerId, DeleteRecords, body, sent)
+      const response = await deadline.send(brokerId, DeleteRecords, body)
       const answers = response.topics.flatMap(each => each.partitions)
-      const results = new Map<Key, DeletedRecords | KafkaError>()
-      for (const key of share) {
+      return resultsFor(share, key => {
         const { partition } = key
         const answer = answers.find(({ partitionIndex }) => partitionIndex === partition)
-        if (answer === undefined) continue
+        if (answer === undefined) return undefined
         const about = { topic, partition, brokerId }
         const error = errorOf(answer.errorCode, null, nameOf(key), about)
-        results.set(key, error ?? { topic, partition, lowWatermark: answer.lowWatermark })
-      }
-      return results
+        return error ?? { topic, partition, lowWatermark: answer.lowWatermark }
+      })
     }),
   )
 }
@@ -97,21 +92,18 @@ export function describeProducers<O extends ManyOptions>(
       const topics = share.map(({ topic, partition }) => {
         return { name: topic, partitionIndexes: [partition] }
       })
-      const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-      const response = await core.brokers.request(brokerId, DescribeProducers, { topics }, sent)
-      const results = new Map<TopicPartition, PartitionProducers | KafkaError>()
-      for (const key of share) {
+      const response = await deadline.send(brokerId, DescribeProducers, { topics })
+      return resultsFor(share, key => {
         const { topic, partition } = key
         const answer = response.topics
           .filter(({ name }) => name === topic)
           .flatMap(each => each.partitions)
           .find(({ partitionIndex }) => partitionIndex === partition)
-        if (answer === undefined) continue
+        if (answer === undefined) return undefined
         const about = { topic, partition, brokerId }
         const error = errorOf(answer.errorCode, answer.errorMessage, nameOf(key), about)
-        results.set(key, error ?? { topic, partition, producers: answer.activeProducers })
-      }
-      return results
+        return error ?? { topic, partition, producers: answer.activeProducers }
+      })
     }),
   )
 }

@@ -5,7 +5,7 @@ import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import type { Target } from '../network/brokers.ts'
 import { checkNonNegativeInteger, mustBe, positiveMs } from '../option-checks.ts'
-import { errorOf, isItemError } from './results.ts'
+import { isItemError, throwIfFailed } from './results.ts'
 import { type AdminCallOptions, type Deadline, settleOne } from './retry-loop.ts'
 import { doubtsAbout, ranked } from './survivor-choice.ts'
 
@@ -132,7 +132,7 @@ async function findSurvivors(
       try {
         const timeoutMs = Math.min(connectMs, deadline.remainingMs())
         await core.brokers.versionFor(target, RecoverQuorum, {
-          ...deadline,
+          signal: deadline.signal,
           timeoutMs,
           lane: 'recovery',
         })
@@ -206,8 +206,7 @@ async function ask(
 ): Promise<RecoverQuorumResponse> {
   const sent = { signal, timeoutMs: Math.min(responseMs, remainingMs()), lane: 'recovery' } as const
   const response = await core.brokers.request(target, RecoverQuorum, { confirmedPlanId }, sent)
-  const error = errorOf(response.errorCode, null, name)
-  if (error !== undefined) throw error
+  throwIfFailed(response, name)
   return response
 }
 

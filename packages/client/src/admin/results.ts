@@ -16,6 +16,29 @@ export function errorOf(
   return new KafkaError(code, `${name}: ${text}`, options)
 }
 
+/** Throws the error of a response, or of a part of one. */
+export function throwIfFailed(
+  { errorCode, errorMessage = null }: { errorCode: number; errorMessage?: string | null },
+  name: string,
+  options?: KafkaErrorOptions,
+): void {
+  const error = errorOf(errorCode, errorMessage, name, options)
+  if (error !== undefined) throw error
+}
+
+/** Leaves out the items for which `resultOf` finds nothing in the response. */
+export function resultsFor<K, T>(
+  keys: readonly K[],
+  resultOf: (key: K, index: number) => T | undefined,
+): Map<K, T> {
+  const results = new Map<K, T>()
+  for (const [index, key] of keys.entries()) {
+    const result = resultOf(key, index)
+    if (result !== undefined) results.set(key, result)
+  }
+  return results
+}
+
 /**
  * Whether the error can be reported as the failure of a single item, such as one topic. Programming
  * errors, an abort and the closing of the client instead make the whole admin method reject.
@@ -45,18 +68,6 @@ export async function requestEach<K, T>(
   })
   await Promise.all(tasks)
   return results
-}
-
-/** Groups items by the key that `of` returns. */
-export function groupedBy<K, G>(items: Iterable<K>, of: (item: K) => G): Map<G, K[]> {
-  const groups = new Map<G, K[]>()
-  for (const item of items) {
-    const group = of(item)
-    const list = groups.get(group)
-    if (list === undefined) groups.set(group, [item])
-    else list.push(item)
-  }
-  return groups
 }
 
 /** Removes duplicates, preserving order. */

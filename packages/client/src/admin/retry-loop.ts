@@ -3,9 +3,11 @@
 // remaining failures are then thrown as one error or returned per item.
 
 import { Backoff } from '@klamm/base'
+import type { ApiSchema, ResponseOf } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { abortedError, isHandedOver, KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
+import type { RequestBody, Target } from '../network/brokers.ts'
 import { pause } from '../network/retry.ts'
 import { maxRequestTimeoutMs } from '../options.ts'
 import { isItemError } from './results.ts'
@@ -47,6 +49,10 @@ export interface Deadline {
   readonly signal: AbortSignal | undefined
   /** Returns the time left until the call times out, but at least 1 ms. */
   remainingMs(): number
+  /** The signal and the remaining time, as the options of one step of the call. */
+  limits(): AdminCallOptions
+  /** Sends one request within these limits. */
+  send<S extends ApiSchema>(to: Target, schema: S, body: RequestBody<S>): Promise<ResponseOf<S>>
 }
 
 export interface ManySettings<K> {
@@ -134,6 +140,8 @@ async function run<K, T>(
   const deadline: Deadline = {
     signal,
     remainingMs: () => Math.max(1, endMs - clock.monotonicMs()),
+    limits: () => ({ signal, timeoutMs: deadline.remainingMs() }),
+    send: (to, schema, body) => core.brokers.request(to, schema, body, deadline.limits()),
   }
   let pending = keys
   const problem = core.problem.of('a request')

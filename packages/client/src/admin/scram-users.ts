@@ -4,8 +4,14 @@ import { Buffer } from 'node:buffer'
 import { AlterUserScramCredentials, DescribeUserScramCredentials } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
-import { errorOf } from './results.ts'
-import { type ManyOptions, type Results, settleMany, settleOne } from './retry-loop.ts'
+import { errorOf, throwIfFailed } from './results.ts'
+import {
+  type Deadline,
+  type ManyOptions,
+  type Results,
+  settleMany,
+  settleOne,
+} from './retry-loop.ts'
 
 const mechanisms = {
   'scram-sha-256': { code: 1, hash: 'SHA-256', bits: 256 },
@@ -35,14 +41,12 @@ function describing(user: string): string {
 }
 
 async function requestUsers(
-  core: ClientCore,
   users: readonly string[],
-  sent: { readonly signal: AbortSignal | undefined; readonly timeoutMs: number },
+  { send }: Deadline,
 ): Promise<Map<string, ScramUser | KafkaError>> {
   const body = { users: users.length === 0 ? null : users.map(name => ({ name })) }
-  const response = await core.brokers.request('any', DescribeUserScramCredentials, body, sent)
-  const whole = errorOf(response.errorCode, response.errorMessage, 'describing passwords')
-  if (whole !== undefined) throw whole
+  const response = await send('any', DescribeUserScramCredentials, body)
+  throwIfFailed(response, 'describing passwords')
   const found = new Map<string, ScramUser | KafkaError>()
   for (const { user, errorCode, errorMessage, credentialInfos } of response.results) {
     const credentials = credentialInfos.flatMap(({ mechanism, iterations }) => {
@@ -60,18 +64,20 @@ export async function describeScramUsers<O extends ManyOptions>(
   users: readonly string[] = [],
   options?: O,
 ): Promise<Results<O, string, ScramUser>> {
-  const { signal, timeoutMs } = options ?? {}
   const all =
     users.length > 0
       ? undefined
-      : await settleOne(core, 'describing passwords', { signal, timeoutMs }, ({ remainingMs }) =>
-          requestUsers(core, [], { signal, timeoutMs: remainingMs() }),
+      : await settleOne(core, 'describing passwords', options, deadline =>
+          requestUsers([], deadline),
         )
   const wanted = all === undefined ? [...new Set(users)] : [...all.keys()].sort()
-  return settleMany(core, wanted, options, { name: describing }, async (pending, deadline) => {
-    const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-    return all ?? (await requestUsers(core, pending, sent))
-  })
+  return settleMany(
+    core,
+    wanted,
+    options,
+    { name: describing },
+    async (pending, deadline) => all ?? (await requestUsers(pending, deadline)),
+  )
 }
 
 /** A password to set or delete. */
@@ -125,9 +131,8 @@ export async function alterScramUsers<O extends ManyOptions>(
   const nameOf = (user: string): string => `setting the password of ${user}`
   const settings = { name: nameOf }
   return settleMany(core, [...givenByUser.keys()], options, settings, async (pending, deadline) => {
-    const sent = () => ({ signal: deadline.signal, timeoutMs: deadline.remainingMs() })
     const isUnsure = changes.some(({ isOnlyIfHeld }) => isOnlyIfHeld)
-    const described = isUnsure ? await requestUsers(core, pending, sent()) : undefined
+    const described = isUnsure ? await requestUsers(pending, deadline) : undefined
     const byUser = Map.groupBy(
       changes.filter(
         each => !each.isOnlyIfHeld || mayHold(described?.get(each.given.user), each.mechanism),
@@ -142,7 +147,7 @@ export async function alterScramUsers<O extends ManyOptions>(
         upsertions: wanted.flatMap(({ upsertion }) => upsertion ?? []),
         klammDeclared: [],
       }
-      const response = await core.brokers.request('any', AlterUserScramCredentials, body, sent())
+      const response = await deadline.send('any', AlterUserScramCredentials, body)
       return new Map<string, string | KafkaError>(
         response.results.map(({ user, errorCode, errorMessage }) => {
           return [user, errorOf(errorCode, errorMessage, nameOf(user)) ?? user]

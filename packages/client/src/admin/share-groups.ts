@@ -2,6 +2,7 @@
 
 import { type ItemOf, ShareGroupDescribe, type ShareGroupDescribeResponse } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
+import { partitionsOf } from './consumer-groups.ts'
 import { requestCoordinators } from './coordinator-requests.ts'
 import { errorOf, unique } from './results.ts'
 import { type ManyOptions, type Results, settleMany } from './retry-loop.ts'
@@ -45,8 +46,7 @@ export function describeShareGroups<O extends ManyOptions>(
   return settleMany(core, unique(groupIds), options, { name }, (pending, deadline) =>
     requestCoordinators(core, pending, deadline, async (brokerId, ofBroker) => {
       const body = { groupIds: ofBroker, includeAuthorizedOperations: false }
-      const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-      const { groups } = await core.brokers.request(brokerId, ShareGroupDescribe, body, sent)
+      const { groups } = await deadline.send(brokerId, ShareGroupDescribe, body)
       return new Map(
         groups.map(group => {
           const { groupId, errorCode, errorMessage } = group
@@ -58,7 +58,7 @@ export function describeShareGroups<O extends ManyOptions>(
 }
 
 function descriptionOf(group: ItemOf<ShareGroupDescribeResponse['groups']>): ShareGroupDescription {
-  const { groupId, groupState, groupEpoch, assignmentEpoch, assignorName } = group
+  const { groupId, groupState, groupEpoch, assignmentEpoch, assignorName: assignor } = group
   const members = group.members.map(member => ({
     memberId: member.memberId,
     memberEpoch: member.memberEpoch,
@@ -66,16 +66,7 @@ function descriptionOf(group: ItemOf<ShareGroupDescribeResponse['groups']>): Sha
     clientHost: member.clientHost,
     rackId: member.rackId ?? undefined,
     topics: member.subscribedTopicNames,
-    assignment: member.assignment.topicPartitions.map(({ topicName, partitions }) => {
-      return { topic: topicName, partitions: partitions.toSorted((a, b) => a - b) }
-    }),
+    assignment: partitionsOf(member.assignment),
   }))
-  return {
-    groupId,
-    state: groupState,
-    groupEpoch,
-    assignmentEpoch,
-    assignor: assignorName,
-    members,
-  }
+  return { groupId, state: groupState, groupEpoch, assignmentEpoch, assignor, members }
 }

@@ -16,7 +16,7 @@ import {
   resetOffsets,
   withPartitions,
 } from './group-offsets.ts'
-import { errorOf, unique } from './results.ts'
+import { errorOf, resultsFor, throwIfFailed, unique } from './results.ts'
 import {
   type AdminCallOptions,
   type ManyOptions,
@@ -73,12 +73,7 @@ export async function fetchShareOffsets(
       partitions: partitions
         .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
         .map(({ partitionIndex: partition, startOffset, leaderEpoch, lag, ...failure }) => {
-          const where = `${name}: ${topic}-${partition}`
-          const error = errorOf(failure.errorCode, failure.errorMessage, where, {
-            topic,
-            partition,
-          })
-          if (error !== undefined) throw error
+          throwIfFailed(failure, `${name}: ${topic}-${partition}`, { topic, partition })
           return { partition, startOffset, leaderEpoch, lag: lag < 0 ? undefined : lag }
         }),
     }))
@@ -127,16 +122,14 @@ export async function setShareOffsets<O extends ManyOptions>(
         errorOf(errorCode, errorMessage, `setting offsets of share group ${groupId}`),
     })
     const byPartition = new Map(responses[0]?.partitions.map(each => [each.partitionIndex, each]))
-    const results = new Map<ShareOffsetToSet, ShareOffsetToSet | KafkaError>()
-    for (const each of pending) {
+    return resultsFor(pending, each => {
       const { partition } = each
       const found = byPartition.get(partition)
-      if (found === undefined) continue
+      if (found === undefined) return undefined
       const where = { topic, partition }
       const error = errorOf(found.errorCode, found.errorMessage, nameOf(partition), where)
-      results.set(each, error ?? each)
-    }
-    return results
+      return error ?? each
+    })
   })
 }
 

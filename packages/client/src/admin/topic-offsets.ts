@@ -5,7 +5,7 @@ import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { isReadCommitted } from '../isolation-level.ts'
 import { requestLeaders, type TopicPartition } from './leaders.ts'
-import { errorOf, groupedBy } from './results.ts'
+import { errorOf } from './results.ts'
 import {
   type AdminCallOptions,
   type Deadline,
@@ -74,10 +74,9 @@ export async function listOffsets<O extends ManyOptions & OffsetOptions>(
       const results = new Map<OffsetQuery, FoundOffset | KafkaError>()
       // Send a separate request for each distinct `at` value, because brokers reject a partition
       // that appears twice in one request.
-      const asking = [...groupedBy(share, ({ at }) => at).values()].map(async same => {
+      const asking = [...Map.groupBy(share, ({ at }) => at).values()].map(async same => {
         const body = requestFor(same, isolationLevel, deadline)
-        const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-        const response = await core.brokers.request(brokerId, ListOffsets, body, sent)
+        const response = await deadline.send(brokerId, ListOffsets, body)
         const answers = new Map(
           response.topics.flatMap(({ name, partitions }) =>
             partitions.map(each => [`${name}-${each.partitionIndex}`, each] as const),
@@ -103,7 +102,7 @@ function requestFor(
   isolationLevel: number,
   { remainingMs }: Deadline,
 ): ListOffsetsRequest {
-  const topics = groupedBy(queries, ({ topic }) => topic)
+  const topics = Map.groupBy(queries, ({ topic }) => topic)
   return {
     replicaId: -1,
     isolationLevel,

@@ -5,7 +5,7 @@ import { CreatePartitions, CreateTopics, DeleteTopics } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
-import { type ConfigValue, textOf } from './config-value.ts'
+import type { ConfigValue } from './config-value.ts'
 import { errorOf } from './results.ts'
 import { type Deadline, type ManyOptions, type Results, settleMany } from './retry-loop.ts'
 
@@ -86,7 +86,7 @@ export async function createTopics<O extends ManyOptions>(
     const results = new Map<string, CreatedTopic | KafkaError>()
     if (toCreate.length > 0) {
       const wanted = toCreate.flatMap(name => byName.get(name) ?? [])
-      for (const [name, answer] of await create(core, wanted, validateOnly, deadline)) {
+      for (const [name, answer] of await create(wanted, validateOnly, deadline)) {
         const exists = KafkaError.is(answer) && answer.code === 'TOPIC_ALREADY_EXISTS'
         const result = ifNotExists && exists ? await existing(core, name, deadline) : answer
         if (!KafkaError.is(result)) created.set(name, result)
@@ -106,14 +106,16 @@ export async function createTopics<O extends ManyOptions>(
 }
 
 async function create(
-  core: ClientCore,
   topics: readonly NewTopic[],
   validateOnly: boolean,
-  { signal, remainingMs }: Deadline,
+  { send, remainingMs }: Deadline,
 ): Promise<Map<string, CreatedTopic | KafkaError>> {
-  const timeoutMs = remainingMs()
-  const body = { topics: topics.map(topicRequest), timeoutMs: Math.floor(timeoutMs), validateOnly }
-  const response = await core.brokers.request('any', CreateTopics, body, { signal, timeoutMs })
+  const body = {
+    topics: topics.map(topicRequest),
+    timeoutMs: Math.floor(remainingMs()),
+    validateOnly,
+  }
+  const response = await send('any', CreateTopics, body)
   return new Map(
     response.topics.map(({ name, topicId, errorCode, errorMessage, ...counts }) => {
       const error = errorOf(errorCode, errorMessage, `creating ${name}`, { topic: name })
@@ -123,13 +125,8 @@ async function create(
   )
 }
 
-async function existing(
-  core: ClientCore,
-  name: string,
-  { signal, remainingMs }: Deadline,
-): Promise<CreatedTopic> {
-  const options = { signal, timeoutMs: remainingMs() }
-  const { topicId, partitions } = await core.metadata.topic(name, options)
+async function existing(core: ClientCore, name: string, deadline: Deadline): Promise<CreatedTopic> {
+  const { topicId, partitions } = await core.metadata.topic(name, deadline.limits())
   const replicationFactor = partitions[0]?.replicas.length ?? -1
   return { topic: name, topicId, numPartitions: partitions.length, replicationFactor }
 }
@@ -144,7 +141,7 @@ function topicRequest(topic: NewTopic) {
     assignments: replicaAssignment.map(({ partition, replicas }) => {
       return { partitionIndex: partition, brokerIds: replicas }
     }),
-    configs: Object.entries(configs).map(([name, value]) => ({ name, value: textOf(value) })),
+    configs: Object.entries(configs).map(([name, value]) => ({ name, value: `${value}` })),
   }
 }
 
@@ -190,14 +187,13 @@ export function deleteTopics<O extends ManyOptions>(
     isRetriable: isRetriableByController,
   }
   const names = [...new Set(topics)]
-  return settleMany(core, names, options, settings, async (pending, { signal, remainingMs }) => {
-    const timeoutMs = remainingMs()
+  return settleMany(core, names, options, settings, async (pending, { send, remainingMs }) => {
     const body = {
       topics: pending.map(name => ({ name, topicId: zeroUuid })),
       topicNames: pending,
-      timeoutMs: Math.floor(timeoutMs),
+      timeoutMs: Math.floor(remainingMs()),
     }
-    const response = await core.brokers.request('any', DeleteTopics, body, { signal, timeoutMs })
+    const response = await send('any', DeleteTopics, body)
     const results = new Map<string, string | KafkaError>()
     for (const { name, errorCode, errorMessage } of response.responses) {
       if (name === null) continue
@@ -237,8 +233,7 @@ export function createPartitions<O extends ManyOptions>(
     isRetriable: isRetriableByController,
   }
   const names = [...byName.keys()]
-  return settleMany(core, names, options, settings, async (pending, { signal, remainingMs }) => {
-    const timeoutMs = remainingMs()
+  return settleMany(core, names, options, settings, async (pending, { send, remainingMs }) => {
     const topics = pending
       .flatMap(name => byName.get(name) ?? [])
       .map(({ topic, count, assignments }) => ({
@@ -246,10 +241,10 @@ export function createPartitions<O extends ManyOptions>(
         count,
         assignments: assignments?.map(brokerIds => ({ brokerIds })) ?? null,
       }))
-    const body = { topics, timeoutMs: Math.floor(timeoutMs), validateOnly }
-    const request = core.brokers.request('any', CreatePartitions, body, { signal, timeoutMs })
+    const body = { topics, timeoutMs: Math.floor(remainingMs()), validateOnly }
+    const response = await send('any', CreatePartitions, body)
     const results = new Map<string, string | KafkaError>()
-    for (const { name, errorCode, errorMessage } of (await request).results) {
+    for (const { name, errorCode, errorMessage } of response.results) {
       const action = `adding partitions to ${name}`
       const error = errorOf(errorCode, errorMessage, action, { topic: name })
       if (error === undefined && !validateOnly) core.metadata.invalidate(name)

@@ -30,7 +30,7 @@ export interface ListTransactionsOptions extends AdminCallOptions {
 /** Lists the transactional ids of all brokers, sorted. Rejects if any broker fails. */
 export async function listTransactions(
   core: ClientCore,
-  { states = [], producerIds = [], ...options }: ListTransactionsOptions = {},
+  { states = [], producerIds = [], signal, timeoutMs }: ListTransactionsOptions = {},
 ): Promise<TransactionOverview[]> {
   const body = {
     stateFilters: states,
@@ -42,12 +42,11 @@ export async function listTransactions(
   }
   const lists = await requestBrokers(
     core,
-    { signal: options.signal, timeoutMs: options.timeoutMs },
+    { signal, timeoutMs },
     {
       name: 'transactions',
-      async ask(brokerId, { signal, remainingMs }) {
-        const sent = { signal, timeoutMs: remainingMs() }
-        const response = await core.brokers.request(brokerId, ListTransactions, body, sent)
+      async ask(brokerId, { send }) {
+        const response = await send(brokerId, ListTransactions, body)
         const error = errorOf(response.errorCode, null, `transactions of broker ${brokerId}`, {
           brokerId,
         })
@@ -92,9 +91,8 @@ export function describeTransactions<O extends ManyOptions>(
   const name = (id: string): string => `describing transactional id ${id}`
   return settleMany(core, unique(transactionalIds), options, { name }, (pending, deadline) => {
     const ask = async (brokerId: number, share: readonly string[]) => {
-      const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
       const body = { transactionalIds: share }
-      const response = await core.brokers.request(brokerId, DescribeTransactions, body, sent)
+      const response = await deadline.send(brokerId, DescribeTransactions, body)
       const results = new Map<string, TransactionDescription | KafkaError>()
       for (const each of response.transactionStates) {
         const { transactionalId, producerId, producerEpoch } = each
@@ -151,8 +149,7 @@ export function fenceProducers<O extends ManyOptions>(
           producerId: -1,
           producerEpoch: -1,
         }
-        const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
-        const response = await core.brokers.request(brokerId, InitProducerId, body, sent)
+        const response = await deadline.send(brokerId, InitProducerId, body)
         const { errorCode, producerId, producerEpoch } = response
         const error = errorOf(errorCode, null, name(transactionalId), { brokerId })
         results.set(transactionalId, error ?? { transactionalId, producerId, producerEpoch })

@@ -3,7 +3,7 @@
 import type { Uuid } from '@klamm/base'
 import { AddRaftVoter, RemoveRaftVoter } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import { errorOf } from './results.ts'
+import { throwIfFailed } from './results.ts'
 import { type AdminCallOptions, settleOne } from './retry-loop.ts'
 
 /** A replica of the metadata log, as reported by `describeQuorum`. */
@@ -21,19 +21,16 @@ export function addVoter(
   options?: AdminCallOptions,
 ): Promise<void> {
   const name = `adding broker ${brokerId} as a voter`
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
-    const timeoutMs = remainingMs()
+  return settleOne(core, name, options, async ({ send, remainingMs }) => {
     const body = {
       clusterId: null,
-      timeoutMs: Math.floor(timeoutMs),
+      timeoutMs: Math.floor(remainingMs()),
       voterId: brokerId,
       voterDirectoryId: directoryId,
       listeners: [],
       ackWhenCommitted: true,
     }
-    const response = await core.brokers.request('any', AddRaftVoter, body, { signal, timeoutMs })
-    const error = errorOf(response.errorCode, response.errorMessage, name)
-    if (error !== undefined) throw error
+    throwIfFailed(await send('any', AddRaftVoter, body), name)
   })
 }
 
@@ -44,11 +41,8 @@ export function removeVoter(
   options?: AdminCallOptions,
 ): Promise<void> {
   const name = `removing broker ${brokerId} as a voter`
-  return settleOne(core, name, options, async ({ signal, remainingMs }) => {
-    const timeoutMs = remainingMs()
+  return settleOne(core, name, options, async ({ send }) => {
     const body = { clusterId: null, voterId: brokerId, voterDirectoryId: directoryId }
-    const response = await core.brokers.request('any', RemoveRaftVoter, body, { signal, timeoutMs })
-    const error = errorOf(response.errorCode, response.errorMessage, name)
-    if (error !== undefined) throw error
+    throwIfFailed(await send('any', RemoveRaftVoter, body), name)
   })
 }

@@ -8,7 +8,6 @@ import {
   OffsetCommit,
   type OffsetCommitRequest,
 } from '@klamm/protocol'
-import { groupedBy } from '../../admin/results.ts'
 import type { ClientCore } from '../../core.ts'
 import type { TopicPartition } from '../group/assignors/partitions.ts'
 import type { MemberIdentity } from '../group/core/effects.ts'
@@ -52,7 +51,7 @@ export async function requestCommit(
 ): Promise<ReadonlyMap<string, ErrorName>> {
   const errors = new Map<string, ErrorName>()
   // A request identifies its topics either all by id or all by name.
-  for (const part of groupedBy(offsets, ({ topicId }) => topicId === zeroUuid).values()) {
+  for (const part of Map.groupBy(offsets, ({ topicId }) => topicId === zeroUuid).values()) {
     await send(core, committer, identity, part, errors)
   }
   return errors
@@ -98,7 +97,7 @@ async function send(
 }
 
 function topicsOf(offsets: readonly TopicOffset[]): CommittedTopic[] {
-  const byTopic = groupedBy(offsets, ({ topic, topicId }) => `${topicId} ${topic}`)
+  const byTopic = Map.groupBy(offsets, ({ topic, topicId }) => `${topicId} ${topic}`)
   return [...byTopic.values()].map(ofTopic => ({
     name: ofTopic[0]?.topic ?? '',
     topicId: ofTopic[0]?.topicId ?? zeroUuid,

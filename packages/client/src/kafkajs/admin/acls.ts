@@ -1,7 +1,7 @@
 // KafkaJS's ACL API, which uses the protocol's numeric codes.
 
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
-import { errorOf } from '../../admin/results.ts'
+import { throwIfFailed } from '../../admin/results.ts'
 import { settleOne } from '../../admin/retry-loop.ts'
 import type { ClientCore } from '../../core.ts'
 import type {
@@ -76,20 +76,18 @@ export interface DeleteAclResponse {
 export async function createAcls(core: ClientCore, { acl }: { acl: AclEntry[] }): Promise<boolean> {
   requireArray('acl', acl)
   const name = 'creating ACLs'
-  await settleOne(core, name, undefined, async ({ signal, remainingMs }) => {
-    const sent = { signal, timeoutMs: remainingMs() }
-    const { results } = await core.brokers.request('any', CreateAcls, { creations: acl }, sent)
-    throwFirst(results, name)
+  await settleOne(core, name, undefined, async ({ send }) => {
+    const { results } = await send('any', CreateAcls, { creations: acl })
+    for (const result of results) throwIfFailed(result, name)
   })
   return true
 }
 
 export function describeAcls(core: ClientCore, filter: AclFilter): Promise<DescribeAclResponse> {
   const name = 'describing ACLs'
-  return settleOne(core, name, undefined, async ({ signal, remainingMs }) => {
-    const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request('any', DescribeAcls, filterRequest(filter), sent)
-    throwFirst([response], name)
+  return settleOne(core, name, undefined, async ({ send }) => {
+    const response = await send('any', DescribeAcls, filterRequest(filter))
+    throwIfFailed(response, name)
     const resources = response.resources.map(({ acls, ...resource }) => {
       return { ...resourceOf(resource), acls: acls.map(aclOf) }
     })
@@ -103,15 +101,11 @@ export function deleteAcls(
 ): Promise<DeleteAclResponse> {
   requireArray('filters', filters)
   const name = 'deleting ACLs'
-  return settleOne(core, name, undefined, async ({ signal, remainingMs }) => {
-    const sent = { signal, timeoutMs: remainingMs() }
+  return settleOne(core, name, undefined, async ({ send }) => {
     const body = { filters: filters.map(filterRequest) }
-    const { filterResults } = await core.brokers.request('any', DeleteAcls, body, sent)
-    throwFirst(filterResults, name)
-    throwFirst(
-      filterResults.flatMap(({ matchingAcls }) => matchingAcls),
-      name,
-    )
+    const { filterResults } = await send('any', DeleteAcls, body)
+    const matching = filterResults.flatMap(({ matchingAcls }) => matchingAcls)
+    for (const result of [...filterResults, ...matching]) throwIfFailed(result, name)
     const filterResponses = filterResults.map(({ matchingAcls }) => ({
       errorCode: 0,
       matchingAcls: matchingAcls.map(each => {
@@ -165,16 +159,5 @@ function aclOf({ principal, host, operation, permissionType }: Rule): Acl {
     host,
     operation: operation as AclOperationTypes,
     permissionType: permissionType as AclPermissionTypes,
-  }
-}
-
-/** Throws the first error, as KafkaJS does. */
-function throwFirst(
-  results: readonly { readonly errorCode: number; readonly errorMessage: string | null }[],
-  name: string,
-): void {
-  for (const { errorCode, errorMessage } of results) {
-    const error = errorOf(errorCode, errorMessage, name)
-    if (error !== undefined) throw error
   }
 }

@@ -2,6 +2,7 @@
 // results and error classes. Each method delegates to the module for its area, such as topics,
 // groups or configs.
 
+import type { Call } from '@klamm/base/options'
 import { Admin as OurAdmin } from '../../admin/admin.ts'
 import type { ClientCore } from '../../core.ts'
 import { ClientHolder } from '../client-holder.ts'
@@ -91,31 +92,19 @@ export class Admin {
    * KafkaJSAggregateError if a topic cannot be created for any other reason.
    */
   createTopics(request: topics.CreateTopicsRequest): Promise<boolean> {
-    return (
-      refusal('createTopics()', request) ??
-      this.#callConnected(({ admin }) => topics.createTopics(admin, request))
-    )
+    return this.#callChecked('createTopics()', request, topics.createTopics)
   }
 
   deleteTopics(request: topics.DeleteTopicsRequest): Promise<void> {
-    return (
-      refusal('deleteTopics()', request) ??
-      this.#callConnected(({ admin }) => topics.deleteTopics(admin, request))
-    )
+    return this.#callChecked('deleteTopics()', request, topics.deleteTopics)
   }
 
   createPartitions(request: topics.CreatePartitionsRequest): Promise<boolean> {
-    return (
-      refusal('createPartitions()', request) ??
-      this.#callConnected(({ admin }) => topics.createPartitions(admin, request))
-    )
+    return this.#callChecked('createPartitions()', request, topics.createPartitions)
   }
 
   fetchTopicMetadata(query?: { topics?: string[] }): Promise<{ topics: topics.ITopicMetadata[] }> {
-    return (
-      refusal('fetchTopicMetadata()', query) ??
-      this.#callConnected(({ admin }) => topics.fetchTopicMetadata(admin, query))
-    )
+    return this.#callChecked('fetchTopicMetadata()', query, topics.fetchTopicMetadata)
   }
 
   fetchTopicOffsets(topic: string): Promise<topics.TopicPartitionEnds[]> {
@@ -136,26 +125,25 @@ export class Admin {
    * Rejects with KafkaJSDeleteTopicRecordsError if that fails for any partition.
    */
   deleteTopicRecords(request: partitions.DeleteTopicRecordsRequest): Promise<void> {
-    return (
-      refusal('deleteTopicRecords()', request) ??
-      this.#callConnected(({ admin }) => partitions.deleteTopicRecords(admin, request))
-    )
+    return this.#callChecked('deleteTopicRecords()', request, partitions.deleteTopicRecords)
   }
 
   /** Resolves once the reassignments have started. Rejects with KafkaJSAggregateError. */
   alterPartitionReassignments(request: partitions.AlterReassignmentsRequest): Promise<void> {
-    return (
-      refusal('alterPartitionReassignments()', request) ??
-      this.#callConnected(({ admin }) => partitions.alterPartitionReassignments(admin, request))
+    return this.#callChecked(
+      'alterPartitionReassignments()',
+      request,
+      partitions.alterPartitionReassignments,
     )
   }
 
   listPartitionReassignments(
     query?: partitions.ListReassignmentsQuery,
   ): Promise<partitions.ListPartitionReassignmentsResponse> {
-    return (
-      refusal('listPartitionReassignments()', query) ??
-      this.#callConnected(({ admin }) => partitions.listPartitionReassignments(admin, query))
+    return this.#callChecked(
+      'listPartitionReassignments()',
+      query,
+      partitions.listPartitionReassignments,
     )
   }
 
@@ -163,24 +151,15 @@ export class Admin {
 
   /** Returns a group's committed offsets. The offset is -1 for a partition that has none. */
   fetchOffsets(query: groups.FetchOffsetsQuery): Promise<groups.FetchedOffsets[]> {
-    return (
-      refusal('fetchOffsets()', query) ??
-      this.#callConnected(({ admin }) => groups.fetchOffsets(admin, query))
-    )
+    return this.#callChecked('fetchOffsets()', query, groups.fetchOffsets)
   }
 
   setOffsets(request: groups.SetOffsetsRequest): Promise<void> {
-    return (
-      refusal('setOffsets()', request) ??
-      this.#callConnected(({ admin }) => groups.setOffsets(admin, request))
-    )
+    return this.#callChecked('setOffsets()', request, groups.setOffsets)
   }
 
   resetOffsets(request: groups.ResetOffsetsRequest): Promise<void> {
-    return (
-      refusal('resetOffsets()', request) ??
-      this.#callConnected(({ admin }) => groups.resetOffsets(admin, request))
-    )
+    return this.#callChecked('resetOffsets()', request, groups.resetOffsets)
   }
 
   listGroups(): Promise<{ groups: groups.GroupOverview[] }> {
@@ -199,18 +178,12 @@ export class Admin {
   // Configs, ACLs and the cluster
 
   describeConfigs(query: configs.DescribeConfigsQuery): Promise<configs.DescribeConfigResponse> {
-    return (
-      refusal('describeConfigs()', query) ??
-      this.#callConnected(({ admin }) => configs.describeConfigs(admin, query))
-    )
+    return this.#callChecked('describeConfigs()', query, configs.describeConfigs)
   }
 
   /** Configs that are not listed are unchanged. */
   alterConfigs(request: configs.AlterConfigsRequest): Promise<configs.AlterConfigsResponse> {
-    return (
-      refusal('alterConfigs()', request) ??
-      this.#callConnected(({ admin }) => configs.alterConfigs(admin, request))
-    )
+    return this.#callChecked('alterConfigs()', request, configs.alterConfigs)
   }
 
   createAcls(request: { acl: acls.AclEntry[] }): Promise<boolean> {
@@ -261,6 +234,15 @@ export class Admin {
       throw error
     }
     return { core, admin }
+  }
+
+  /** Refuses a request with an unknown option. */
+  #callChecked<R, T>(
+    call: Call,
+    request: R,
+    work: (admin: OurAdmin, request: R) => Promise<T>,
+  ): Promise<T> {
+    return refusal(call, request) ?? this.#callConnected(({ admin }) => work(admin, request))
   }
 
   #callConnected<T>(call: (connected: Connected) => Promise<T>): Promise<T> {

@@ -12,7 +12,6 @@ import {
   type RequestOf,
   type ResponseOf,
 } from '@klamm/protocol'
-import { groupedBy } from '../../admin/results.ts'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import { apiVersionsBody } from '../../network/channel.ts'
@@ -115,7 +114,7 @@ export async function sendToCoordinator(
       v3AndBelowTransactionalId: transactionalId,
       v3AndBelowProducerId: producerId,
       v3AndBelowProducerEpoch: producerEpoch,
-      v3AndBelowTopics: [...groupedBy(request.partitions, ({ topic }) => topic)].map(
+      v3AndBelowTopics: [...Map.groupBy(request.partitions, ({ topic }) => topic)].map(
         ([name, all]) => ({ name, partitions: all.map(({ partition }) => partition) }),
       ),
     }

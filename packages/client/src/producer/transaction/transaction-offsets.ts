@@ -4,7 +4,6 @@
 
 import { zeroUuid } from '@klamm/base'
 import { TxnOffsetCommit, type TxnOffsetCommitRequest } from '@klamm/protocol'
-import { groupedBy } from '../../admin/results.ts'
 import type { OffsetToCommit } from '../../consumer/commit/commit-request.ts'
 import type { ConsumerGroupMetadata } from '../../consumer/commit/group-member.ts'
 import { type Committer, committerFor } from '../../consumer/commit/group-member.ts'
@@ -116,7 +115,7 @@ export async function commitOffsets(
 }
 
 function topicsOf(offsets: readonly OffsetToCommit[]): TxnOffsetCommitRequest['topics'] {
-  return [...groupedBy(offsets, ({ topic }) => topic)].map(([name, ofTopic]) => ({
+  return [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, ofTopic]) => ({
     name,
     topicId: zeroUuid,
     partitions: ofTopic.map(({ partition, offset, leaderEpoch = -1, metadata = '' }) => ({

@@ -90,9 +90,8 @@ export function describeSchedule(
   const at = { topic: topics.later, partition: 0 }
   const partitions = [{ partitionIndex: 0, maxEntries, from, ids: [] }]
   const body = { topic: at.topic, list: scheduleLists[list], partitions }
-  return requestLeader(core, at, {}, async (brokerId, { remainingMs }) => {
-    const options = { timeoutMs: remainingMs() }
-    const response = await core.brokers.request(brokerId, DescribeSchedule, body, options)
+  return requestLeader(core, at, {}, async (brokerId, { send }) => {
+    const response = await send(brokerId, DescribeSchedule, body)
     const [schedule] = response.partitions
     return partitionError(at, 'describing', schedule) ?? (schedule as Schedule)
   })

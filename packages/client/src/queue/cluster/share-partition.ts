@@ -31,11 +31,10 @@ export function describeSharePartition(
   { core, name: groupId }: { readonly core: ClientCore; readonly name: string },
   at: TopicPartition,
 ): Promise<SharePartitionState> {
-  return requestLeader(core, at, {}, async (brokerId, { remainingMs }) => {
+  return requestLeader(core, at, {}, async (brokerId, { send }) => {
     const { topicId } = await core.metadata.topic(at.topic)
     const body = { groupId, topics: [{ topicId, partitions: [at.partition] }] }
-    const options = { timeoutMs: remainingMs() }
-    const response = await core.brokers.request(brokerId, DescribeSharePartitions, body, options)
+    const response = await send(brokerId, DescribeSharePartitions, body)
     const state = response.topics[0]?.partitions[0]
     const error = partitionError(at, 'describing the jobs in', state)
     if (error !== undefined || state === undefined) return error as NonNullable<typeof error>

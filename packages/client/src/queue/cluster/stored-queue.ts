@@ -103,9 +103,8 @@ export function statesOf<Role extends string>(
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
   }
-  return settleOne(core, what, options, async ({ signal, remainingMs }) => {
-    const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request('any', Metadata, body, sent)
+  return settleOne(core, what, options, async ({ send }) => {
+    const response = await send('any', Metadata, body)
     const stateOf = (topic: string): TopicState => {
       const found = response.topics.find(each => each.name === topic)
       if (found === undefined) {

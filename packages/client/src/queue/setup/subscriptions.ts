@@ -355,9 +355,8 @@ function findTopic(core: ClientCore, topic: string): Promise<FoundTopic | undefi
     includeTopicAuthorizedOperations: true,
   }
   const what = `describing the topic ${topic}`
-  return settleOne(core, what, {}, async ({ signal, remainingMs }) => {
-    const sent = { signal, timeoutMs: remainingMs() }
-    const [found] = (await core.brokers.request('any', Metadata, body, sent)).topics
+  return settleOne(core, what, {}, async ({ send }) => {
+    const [found] = (await send('any', Metadata, body)).topics
     const error = found && errorOf(found.errorCode, null, what, { topic })
     if (!found || hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'))
       return undefined
