@@ -1,6 +1,7 @@
 // Logs a failure that is retried, once it has outlasted a fail-over: with its cause and remedy,
 // then rarely, and once when it ends. It has no timer, because each failed attempt reports to it.
 
+import { messageOf } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { ClientEnv } from './env.ts'
 import { KafkaError } from './errors.ts'
@@ -82,7 +83,7 @@ export class LastingProblem {
     if (seconds < lastingSeconds || lastMs < this.#quietUntilMs) return
     this.#quietUntilMs = lastMs + repeatMs
     this.#hasWarned = true
-    const why = cause instanceof Error ? cause.message : String(cause)
+    const why = messageOf(cause)
     const remedy = remedies.find(([codes]) => codes.test(code))?.[1] ?? 'it is being retried'
     for (const [other, times] of this.#failing)
       if (lastMs - times.lastMs >= forgottenMs) this.#failing.delete(other)

@@ -1,10 +1,10 @@
 // Options of the `Kafka` constructor, with their defaults and validation.
 
-import type { BackoffOptions } from '@klamm/base'
 import { type Address, hostProblem, type Logger } from '@klamm/base/env'
 import type { ApplicationLogger, LogLevel, TlsConnectOptions } from '@klamm/base/node'
 import type { ClientEnv } from './env.ts'
 import { invalid } from './errors.ts'
+import type { ConnectionSettings } from './network/channel.ts'
 import { defaultRetry } from './network/retry.ts'
 import { checkSasl, type SaslOptions } from './network/sasl-options.ts'
 import { checkNumber, checkSsl, positiveMs } from './option-checks.ts'
@@ -55,14 +55,9 @@ export interface KafkaOptions {
 }
 
 /** `KafkaOptions` after validation, with defaults applied. */
-export interface ResolvedOptions {
-  readonly clientId: string
+export interface ResolvedOptions extends ConnectionSettings {
   readonly bootstrap: readonly Address[]
   readonly sasl: SaslOptions | undefined
-  readonly authenticationRetryMs: number
-  readonly connectionTimeoutMs: number
-  readonly requestTimeoutMs: number
-  readonly retry: BackoffOptions
   readonly metadataMaxAgeMs: number
   readonly signal: AbortSignal | undefined
 }

@@ -1,6 +1,12 @@
 // Describes, creates and deletes ACLs (KIP-140, KIP-290).
 
-import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
+import {
+  CreateAcls,
+  DeleteAcls,
+  type DeleteAclsResponse,
+  DescribeAcls,
+  type ItemOf,
+} from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { mustBe } from '../option-checks.ts'
@@ -176,15 +182,9 @@ function filterOf(filter: AclFilter) {
   }
 }
 
-interface AclInNumbers {
-  readonly resourceType: number
-  readonly resourceName: string
-  readonly patternType: number
-  readonly principal: string
-  readonly host: string
-  readonly operation: number
-  readonly permissionType: number
-}
+/** An ACL as the protocol has it. */
+export type AclInNumbers = Omit<ItemOf<FilterResult['matchingAcls']>, 'errorCode' | 'errorMessage'>
+type FilterResult = ItemOf<DeleteAclsResponse['filterResults']>
 
 function aclOf(acl: AclInNumbers): AclDescription {
   return {

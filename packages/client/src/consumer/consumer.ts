@@ -1,7 +1,7 @@
 // The public consumer: a member of a consumer group, or a reader of manually assigned partitions.
 
 import type { Buffer } from 'node:buffer'
-import { once } from '@klamm/base/env'
+import { messageOf, once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
@@ -310,8 +310,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async joined(options: SignalOptions = {}): Promise<void> {
     checkOptions('consumer.joined', options)
-    const { signal } = options
-    await this.#start().joined(signal)
+    await this.#start().joined(options.signal)
   }
 
   /**
@@ -322,8 +321,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async caughtUp(options: SignalOptions = {}): Promise<void> {
     checkOptions('consumer.caughtUp', options)
-    const { signal } = options
-    await caughtUp(this.#start(), signal)
+    await caughtUp(this.#start(), options.signal)
   }
 
   /** Returns the consumer's current state for health checks. See `ConsumerHealth`. */
@@ -568,6 +566,5 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 }
 
 function handlerError(cause: unknown): KafkaError {
-  const why = cause instanceof Error ? cause.message : String(cause)
-  return new KafkaError('ERR_HANDLER', why, { cause, fatal: true })
+  return new KafkaError('ERR_HANDLER', messageOf(cause), { cause, fatal: true })
 }

@@ -2,7 +2,7 @@
 // offset commits.
 
 import { type Clock, Deadline } from '@klamm/base/env'
-import { within } from '../network/with-timeout.ts'
+import { finishesBefore, within } from '../network/with-timeout.ts'
 import type { Caller, HandledPartition } from './delivery/running-handlers.ts'
 import type { Engine } from './engine.ts'
 import { leaveTimeoutMs } from './group/coordinator-client.ts'
@@ -103,16 +103,11 @@ export async function finishHandlers<K, V>(
   partitions: readonly OwnedPartition<K, V>[],
   signal: AbortSignal,
 ): Promise<void> {
-  const aborted = Promise.withResolvers<void>()
-  const onAbort = (): void => aborted.resolve()
-  signal.addEventListener('abort', onAbort, { once: true })
-  if (signal.aborted) onAbort()
   const idle = Promise.all(partitionsToAwait(engine).map(each => engine.handlers.whenDone(each)))
   // Commit the offsets processed so far, in case a handler uses up the whole timeout.
   const early = commitIfAllowed(engine, partitions)
-  await Promise.race([Promise.all([idle, early]), aborted.promise])
-  await Promise.race([commitIfAllowed(engine, partitions), aborted.promise])
-  signal.removeEventListener('abort', onAbort)
+  await finishesBefore(Promise.all([idle, early]), signal)
+  await finishesBefore(Promise.resolve(commitIfAllowed(engine, partitions)), signal)
 }
 
 /**

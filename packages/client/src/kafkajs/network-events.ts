@@ -1,10 +1,16 @@
 // Turns a client's requests into KafkaJS network events and error details.
 
+import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../errors.ts'
 import type { RequestObserver, RequestTrace } from '../network/call.ts'
 import type { NetworkEventName, NetworkPayloads } from './event-payloads.ts'
 
-type Listeners = { readonly [N in NetworkEventName]: (payload: NetworkPayloads[N]) => void }
+interface Emitter<Client extends string> {
+  emit(
+    name: `${Client}.network.${NetworkEventName}`,
+    payload: NetworkPayloads[NetworkEventName],
+  ): void
+}
 
 /** Maps errors to the requests that failed with them. */
 const requests = new WeakMap<object, RequestTrace>()
@@ -15,16 +21,17 @@ export function requestOf(error: unknown): RequestTrace | undefined {
   return requests.get(error) ?? requestOf(error.cause)
 }
 
-export class NetworkEvents implements RequestObserver {
-  readonly #listeners: Listeners
-  readonly #nowMs: () => number
+export class NetworkEvents<Client extends string> implements RequestObserver {
+  readonly #client: Client
+  readonly #events: Emitter<Client>
+  readonly #clock: Clock
   /** Requests waiting for a connection. */
   readonly #waiting = new Set<RequestTrace>()
 
-  /** `nowMs` returns ms since the epoch. */
-  constructor(listeners: Listeners, nowMs: () => number) {
-    this.#listeners = listeners
-    this.#nowMs = nowMs
+  constructor(client: Client, events: Emitter<Client>, clock: Clock) {
+    this.#client = client
+    this.#events = events
+    this.#clock = clock
   }
 
   begun(request: RequestTrace): void {
@@ -40,20 +47,24 @@ export class NetworkEvents implements RequestObserver {
   ended(request: RequestTrace, error?: unknown): void {
     if (this.#waiting.delete(request)) this.#emitQueueSize(request)
     if (error === undefined) {
-      const duration = this.#nowMs() - (request.sentAtMs ?? request.createdAtMs)
-      this.#listeners.request({ ...detailsOf(request), duration, size: request.answerBytes })
+      const duration = this.#clock.wallMs() - (request.sentAtMs ?? request.createdAtMs)
+      this.#emit('request', { ...detailsOf(request), duration, size: request.answerBytes })
       return
     }
     if (!KafkaError.is(error)) return
     requests.set(error, request)
     const isOverdue = error.code === 'ERR_REQUEST_TIMEOUT' && request.sentAtMs !== undefined
-    if (isOverdue) this.#listeners.request_timeout(detailsOf(request))
+    if (isOverdue) this.#emit('request_timeout', detailsOf(request))
+  }
+
+  #emit<N extends NetworkEventName>(name: N, payload: NetworkPayloads[N]): void {
+    this.#events.emit(`${this.#client}.network.${name as NetworkEventName}`, payload)
   }
 
   #emitQueueSize({ address: broker = '', clientId }: RequestTrace): void {
     let queueSize = 0
     for (const { address = '' } of this.#waiting) if (address === broker) queueSize += 1
-    this.#listeners.request_queue_size({ broker, clientId, queueSize })
+    this.#emit('request_queue_size', { broker, clientId, queueSize })
   }
 }
 

@@ -75,9 +75,8 @@ export async function translated<T>(attempt: () => T | Promise<T>): Promise<T> {
  */
 export async function translatedAfterRetries<T>(attempt: () => T | Promise<T>): Promise<T> {
   try {
-    return await attempt()
-  } catch (thrown) {
-    const error = asKafkaJsError(thrown)
+    return await translated(attempt)
+  } catch (error) {
     const isExhausted = error instanceof KafkaJSError && error.retriable
     throw isExhausted ? new KafkaJSNumberOfRetriesExceeded(error) : error
   }

@@ -1,22 +1,21 @@
 // The client's metadata cache: brokers, topics and partition leaders. It is read synchronously and
 // filled by Metadata requests to any broker.
 
-import { type BackoffOptions, type Uuid, zeroUuid } from '@klamm/base'
-import type { TaskScope } from '@klamm/base/env'
+import { type Uuid, zeroUuid } from '@klamm/base'
 import {
   type ErrorName,
   errorNameOf,
   Metadata as MetadataApi,
   type MetadataResponse,
 } from '@klamm/protocol'
-import type { ClientEnv } from '../env.ts'
 import { isHandedOver, KafkaError } from '../errors.ts'
 import { createdTopicMs, unknownTopicMs } from '../limits.ts'
 import { requestAnyBroker } from '../network/any-broker.ts'
-import type { BrokerAccess, BrokerEndpoint } from '../network/brokers.ts'
-import { type ProblemWatch, retrying } from '../network/retry.ts'
+import type { BrokerEndpoint } from '../network/brokers.ts'
+import { retrying } from '../network/retry.ts'
 import { within } from '../network/with-timeout.ts'
 import { Batcher } from './batcher.ts'
+import type { CoordinatorsDependencies } from './coordinators.ts'
 import { Refresher } from './refresher.ts'
 import { TopicCache } from './topic-cache.ts'
 import type { TopicInfo } from './topic-info.ts'
@@ -35,14 +34,8 @@ export interface TopicOptions {
   readonly onRetry?: ((error: unknown) => void) | undefined
 }
 
-export interface MetadataDependencies {
-  readonly env: ClientEnv
-  readonly brokers: BrokerAccess
-  readonly problem?: ProblemWatch
-  readonly scope: TaskScope
+export interface MetadataDependencies extends CoordinatorsDependencies {
   readonly metadataMaxAgeMs: number
-  readonly requestTimeoutMs: number
-  readonly retry: BackoffOptions
 }
 
 type Found = ReadonlyMap<string, TopicInfo | KafkaError>
@@ -58,7 +51,6 @@ export class Metadata implements Disposable {
   readonly #requestAndCreate = new Batcher(names => this.#request(names, true))
   readonly #requestAll = new Batcher(() => this.#request(null, false))
   #clusterId: string | undefined
-  #controllerId = -1
   /** True if the broker that responded last may be partitioned from the cluster. */
   #isSourceStale = false
 
@@ -86,14 +78,6 @@ export class Metadata implements Disposable {
   /** Undefined until the first response. */
   get clusterId(): string | undefined {
     return this.#clusterId
-  }
-
-  /**
-   * The controller's id; -1 while unknown. With KRaft this may be the id of any broker, because
-   * every broker forwards requests to the controller.
-   */
-  get controllerId(): number {
-    return this.#controllerId
   }
 
   /** Returns the cached topic even if stale, for hot paths. Undefined if the topic is unknown. */
@@ -306,7 +290,6 @@ export class Metadata implements Disposable {
       brokers.learn(endpoints, { isComplete: true })
     }
     if (response.clusterId !== null) this.#clusterId = response.clusterId
-    this.#controllerId = response.controllerId
     const nowMs = env.clock.monotonicMs()
     const found = new Map<string, TopicInfo | KafkaError>()
     const change = { changed: [] as TopicInfo[], gone: [] as string[] }

@@ -2,6 +2,7 @@
 // request goes to a different broker. If a broker is slow to respond, the request is also sent to a
 // second broker, in case the first has hung.
 
+import { waitAtMost } from '@klamm/base/env'
 import type { ClientEnv } from '../env.ts'
 import { shareForOneBroker, silentMs } from '../limits.ts'
 import type { BrokerAccess, Target } from './brokers.ts'
@@ -53,14 +54,12 @@ async function hedged<T>(
   ask: (timeoutMs: number) => Promise<T>,
 ): Promise<T> {
   if (timeoutMs <= delayMs) return first
-  const { promise: late, resolve } = Promise.withResolvers<'late'>()
-  const timer = clock.setTimer(delayMs, () => resolve('late'))
-  try {
-    const outcome = await Promise.race([first.then(answer => ({ answer })), late])
-    if (outcome !== 'late') return outcome.answer
-  } finally {
-    timer.cancel()
-  }
+  const early = await waitAtMost(
+    first.then(answer => ({ answer })),
+    clock,
+    delayMs,
+  )
+  if (early !== undefined) return early.answer
   try {
     return await Promise.any([first, ask(timeoutMs - delayMs)])
   } catch {

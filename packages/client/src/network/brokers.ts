@@ -1,7 +1,7 @@
 // The client's connection pool, through which all requests go. It tracks broker addresses and API
 // versions, and holds one connection per broker and traffic type (`Lane`).
 
-import type { BackoffOptions, Random } from '@klamm/base'
+import type { Random } from '@klamm/base'
 import { type Address, addressText } from '@klamm/base/env'
 import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import { diagnostics } from '../diagnostics.ts'
@@ -10,7 +10,7 @@ import { KafkaError } from '../errors.ts'
 import { LastingProblem } from '../lasting-problem.ts'
 import { AuthProbe } from './auth-probe.ts'
 import { Call, type RequestObserver, type RequestTrace } from './call.ts'
-import { Channel } from './channel.ts'
+import { Channel, type ConnectionSettings } from './channel.ts'
 import { firstReady } from './first-ready.ts'
 import { SaslAuthenticator } from './sasl-authenticator.ts'
 import type { SaslOptions } from './sasl-options.ts'
@@ -86,19 +86,14 @@ export interface PoolUser {
   readonly ownLane: string
 }
 
-export interface BrokersOptions {
+export interface BrokersOptions extends ConnectionSettings {
   readonly env: ClientEnv
-  readonly clientId: string
   /**
    * The bootstrap addresses (at least one). They are used until the brokers have been discovered,
    * and again when no known broker is reachable.
    */
   readonly bootstrap: readonly Address[]
   readonly sasl: SaslOptions | undefined
-  readonly authenticationRetryMs: number
-  readonly connectionTimeoutMs: number
-  readonly requestTimeoutMs: number
-  readonly retry: BackoffOptions
   /** Called when leader metadata may be stale: a broker rejected requests sent with acks=0. */
   readonly onStaleMetadata: () => void
   /**

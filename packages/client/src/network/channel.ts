@@ -29,20 +29,24 @@ import { Connection } from './connection.ts'
 import type { SaslAuthenticator, SendRequest } from './sasl-authenticator.ts'
 import type { Versions } from './versions.ts'
 
-export interface ChannelOptions {
-  readonly env: ClientEnv
+/** The options of a client that apply to each of its connections. */
+export interface ConnectionSettings {
   readonly clientId: string
+  readonly authenticationRetryMs: number
+  readonly connectionTimeoutMs: number
+  readonly requestTimeoutMs: number
+  readonly retry: BackoffOptions
+}
+
+export interface ChannelOptions extends ConnectionSettings {
+  readonly env: ClientEnv
   readonly address: Address
   readonly lane: string
   /** Whether to ask the broker to send each response as soon as it is ready. */
   readonly wantsUnordered: boolean
-  readonly connectionTimeoutMs: number
-  readonly requestTimeoutMs: number
-  readonly retry: BackoffOptions
   /** Undefined if SASL is not configured. */
   readonly login: SaslAuthenticator | undefined
   readonly authProbe: AuthProbe
-  readonly authenticationRetryMs: number
   /** For the waits that end in no error for a long time, so that no caller can log them. */
   readonly problem: LastingProblem
   /** Returns the id of the broker at this address, once known. */

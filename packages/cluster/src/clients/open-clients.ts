@@ -45,18 +45,17 @@ export class OpenClients implements ClientOwner {
   }
 
   /**
-   * Closes the consumers first, then all other clients. The steps may take `timeoutMs` and
-   * `othersMs`, or else each client's default, plus the time to return unfinished work. Never
-   * rejects.
+   * Closes the consumers first, then all other clients. Each step may take `timeoutMs`, or else
+   * each client's default, plus the time to return unfinished work. Never rejects.
    *
    * Do not add an `await` before the consumers are closed. A message handler may be the caller, and
    * its consumer must not wait for that handler. After an `await`, the consumer may no longer be
    * able to tell that the call came from the handler.
    */
-  async close(timeoutMs?: number, othersMs = timeoutMs): Promise<void> {
+  async close(timeoutMs?: number): Promise<void> {
     await this.closeConsumers(timeoutMs)
     this.#isClosed = true
-    await Promise.all([...this.#clients].map(client => this.#closeOne(client, othersMs)))
+    await Promise.all([...this.#clients].map(client => this.#closeOne(client, timeoutMs)))
   }
 
   async closeConsumers(timeoutMs: number | undefined): Promise<void> {

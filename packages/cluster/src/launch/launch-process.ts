@@ -61,13 +61,7 @@ export class ProcessLauncher implements Launcher {
     const data: ProcessData = { options: sendable(options), socketDirectory: this.socketDirectory }
     const node = new RemoteNode(brokerId, new ProcessHost(child), events, nodeClock, options.backup)
     if (child.connected) child.send(data, () => undefined)
-    try {
-      await node.started
-    } catch (error) {
-      await node.kill()
-      throw error
-    }
-    return node
+    return await node.startedOrKilled()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -33,13 +33,7 @@ export class WorkerLauncher implements Launcher {
     })
     const body = new ThreadHost(worker, nodeClock)
     const node = new RemoteNode(brokerId, body, events, nodeClock, options.backup)
-    try {
-      await node.started
-    } catch (error) {
-      await node.kill()
-      throw error
-    }
-    return node
+    return await node.startedOrKilled()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,6 @@
 // The parent's handle to a node that runs in its own thread or process.
 
-import { type Clock, ConfigError } from '@klamm/base/env'
+import { type Clock, ConfigError, waitAtMost } from '@klamm/base/env'
 import type { BackupClosed, BackupCloseStep, LeftBehind } from '@klamm/broker'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
 import { brokerName } from '@klamm/node/metrics/health'
@@ -151,6 +151,17 @@ export class RemoteNode implements NodeHandle {
     this.#host.send({ kind: 'faultAnswer', ticket, isYes })
   }
 
+  /** Resolves once the broker has started. If it does not, ends its thread or process. */
+  async startedOrKilled(): Promise<this> {
+    try {
+      await this.started
+      return this
+    } catch (error) {
+      await this.kill()
+      throw error
+    }
+  }
+
   get ports(): readonly number[] {
     return this.#ports
   }
@@ -192,9 +203,7 @@ export class RemoteNode implements NodeHandle {
     if (this.#hasExited) return
     this.#host.resume()
     this.#host.send({ kind: 'announceStop', how })
-    const timer = this.#clock.setTimer(announceLimitMs, this.#stopAnnounced.resolve)
-    await this.#stopAnnounced.promise
-    timer.cancel()
+    await waitAtMost(this.#stopAnnounced.promise, this.#clock, announceLimitMs)
   }
 
   async stop(how: StopKind, handOverMs?: number): Promise<void> {
@@ -202,15 +211,9 @@ export class RemoteNode implements NodeHandle {
     // Resume first, because a paused node cannot receive the stop message.
     this.#host.resume()
     this.#host.send({ kind: 'stop', how, ...(handOverMs !== undefined && { handOverMs }) })
-    let hasStopped = true
     const limitMs = (handOverMs ?? leadershipTransferTimeoutMs(how)) + flushLimitMs
-    const timer = this.#clock.setTimer(limitMs, () => {
-      hasStopped = false
-      this.#stopped.resolve()
-    })
-    await this.#stopped.promise
-    timer.cancel()
-    await (hasStopped ? this.#host.end() : this.#host.kill())
+    const isLate = await waitAtMost(this.#stopped.promise, this.#clock, limitMs, () => true)
+    await (isLate ? this.#host.kill() : this.#host.end())
   }
 
   async kill(): Promise<void> {

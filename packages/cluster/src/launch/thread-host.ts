@@ -68,9 +68,7 @@ export class ThreadHost implements NodeHost {
   async kill(): Promise<void> {
     this.pause()
     // If the thread is hung and never confirms the pause, terminate it after a timeout.
-    const timer = this.#clock.setTimer(freezeLimitMs, this.#frozen.resolve)
-    await this.#frozen.promise
-    timer.cancel()
+    await waitAtMost(this.#frozen.promise, this.#clock, freezeLimitMs)
     await this.end()
   }
 

@@ -117,12 +117,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
     asked?.resolve(message.state)
     asked = undefined
   })
-  try {
-    await node.started
-  } catch (error) {
-    await node.kill()
-    throw error
-  }
+  await node.startedOrKilled()
   return {
     ready: () => node.ready(),
     unref: () => worker.unref(),

@@ -1,7 +1,7 @@
 // The broker that this process runs for its host: starts it, restarts it after a crash, reports its
 // health and metrics, and stops it.
 
-import { untilAborted } from '@klamm/base/env'
+import { untilAborted, waitAtMost } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
 import type { LeftBehind } from '@klamm/broker'
 import { registryAddress } from '@klamm/node/config/registry-option'
@@ -275,10 +275,12 @@ export class OwnBroker implements BrokerView {
       return { ...down, trouble: 'it is shutting down' }
     if (this.#host === undefined)
       return { ...down, trouble: this.#supervisor.crashReason(this.#slot) ?? 'it is starting' }
-    const late = Promise.withResolvers<NodeState>()
-    const timer = nodeClock.setTimer(reportTimeoutMs, () => late.resolve(down))
-    const state: NodeState = await Promise.race([this.#host.state(), late.promise])
-    timer.cancel()
+    const state: NodeState = await waitAtMost(
+      this.#host.state(),
+      nodeClock,
+      reportTimeoutMs,
+      () => down,
+    )
     const breaks = this.#supervisor.crashCount(this.#slot)
     const report = state.report && { ...state.report, breaks }
     const applicationProblem = this.#options.application?.problem

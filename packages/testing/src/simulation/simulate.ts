@@ -1,6 +1,6 @@
 // Runs a simulation many times, each time with a different seed.
 
-import { ConfigError, checkOptions } from '@klamm/base/env'
+import { ConfigError, checkOptions, messageOf } from '@klamm/base/env'
 import { checkedDurationMs } from '@klamm/cluster/internal/faults/movable-clock'
 import { checkedConfig, unknownName } from '@klamm/node/config/config-names'
 import { InconclusiveError } from '../inconclusive-error.ts'
@@ -98,7 +98,7 @@ export async function simulate(
       try {
         return await world.run(body).then(() => ({ run }))
       } catch (cause) {
-        const message = cause instanceof Error ? cause.message : String(cause)
+        const message = messageOf(cause)
         if (world.stuckCall)
           return { run, cause, message: `${message}\n${world.stuckCall}`, isStuck: true }
         return { run, cause, message }

@@ -68,31 +68,25 @@ async function list(
   positions: Positions,
   { onGap, isReadCommitted, signal }: RequestOptions,
 ): Promise<void> {
-  const topics = grouped([...entries.values()].map(({ partition }) => partition))
   const body = {
     replicaId: -1,
     isolationLevel: isReadCommitted ? 1 : 0,
     timeoutMs: core.options.requestTimeoutMs,
-    topics: topics.map(({ topic, partitions }) => ({
-      name: topic,
-      partitions: partitions.map(partition => {
-        const entry = entries.get(`${topic}-${partition}`)
-        return {
-          partitionIndex: partition,
-          currentLeaderEpoch: entry?.currentLeaderEpoch ?? -1,
-          timestamp: entry?.timestamp ?? -1,
-        }
+    topics: byTopic(entries).map(([name, ofTopic]) => ({
+      name,
+      partitions: ofTopic.map(({ partition, currentLeaderEpoch, timestamp }) => {
+        return { partitionIndex: partition.partition, currentLeaderEpoch, timestamp }
       }),
     })),
   }
   const response = await core.brokers.request(request.brokerId, ListOffsets, body, { signal })
   const nowMs = core.env.clock.monotonicMs()
-  const received = new Set<string>()
+  const missing = new Set(entries.values())
   for (const { name, partitions } of response.topics) {
     for (const { partitionIndex, errorCode, offset, leaderEpoch } of partitions) {
       const entry = entries.get(`${name}-${partitionIndex}`)
       if (entry === undefined) continue
-      received.add(entry.partition.key)
+      missing.delete(entry)
       core.problem.of('consuming').answered(errorNameOf(errorCode), entry.partition.key)
       const { version, invalidOffset: from } = entry.partition
       const isGap = errorCode === 0 && version === entry.version && from >= 0 && offset > from
@@ -100,7 +94,7 @@ async function list(
       if (isGap) onGap({ topic: name, partition: partitionIndex, from, to: offset })
     }
   }
-  positions.onNoResponse(missing(entries, received), nowMs)
+  positions.onNoResponse([...missing], nowMs)
 }
 
 async function validate(
@@ -110,42 +104,33 @@ async function validate(
   positions: Positions,
   { signal }: RequestOptions,
 ): Promise<void> {
-  const topics = grouped([...entries.values()].map(({ partition }) => partition))
   const body = {
     replicaId: -1,
-    topics: topics.map(({ topic, partitions }) => ({
+    topics: byTopic(entries).map(([topic, ofTopic]) => ({
       topic,
-      partitions: partitions.map(partition => {
-        const entry = entries.get(`${topic}-${partition}`)
-        return {
-          partition,
-          currentLeaderEpoch: entry?.currentLeaderEpoch ?? -1,
-          leaderEpoch: entry?.leaderEpoch ?? -1,
-        }
+      partitions: ofTopic.map(({ partition, currentLeaderEpoch, leaderEpoch }) => {
+        return { partition: partition.partition, currentLeaderEpoch, leaderEpoch }
       }),
     })),
   }
   const { brokerId } = request
   const response = await core.brokers.request(brokerId, OffsetForLeaderEpoch, body, { signal })
   const nowMs = core.env.clock.monotonicMs()
-  const received = new Set<string>()
+  const missing = new Set(entries.values())
   for (const { topic, partitions } of response.topics) {
     for (const { partition, errorCode, leaderEpoch, endOffset } of partitions) {
       const entry = entries.get(`${topic}-${partition}`)
       if (entry === undefined) continue
-      received.add(entry.partition.key)
+      missing.delete(entry)
       core.problem.of('consuming').answered(errorNameOf(errorCode), entry.partition.key)
       positions.onEpochEndOffset(entry, errorNameOf(errorCode), leaderEpoch, endOffset, nowMs)
     }
   }
-  positions.onNoResponse(missing(entries, received), nowMs)
+  positions.onNoResponse([...missing], nowMs)
 }
 
-function missing(
-  entries: ReadonlyMap<string, OffsetRequestEntry>,
-  received: ReadonlySet<string>,
-): OffsetRequestEntry[] {
-  return [...entries.values()].filter(({ partition }) => !received.has(partition.key))
+function byTopic(entries: ReadonlyMap<string, OffsetRequestEntry>) {
+  return [...Map.groupBy(entries.values(), ({ partition }) => partition.topic)]
 }
 
 export interface CommittedOffset {
@@ -181,10 +166,10 @@ export async function committedOffsets(
   wanted: readonly (TopicPartition & { readonly topicId: Uuid })[],
   signal: AbortSignal,
 ): Promise<CommittedOffsets> {
-  const ids = new Map(wanted.map(({ topic, topicId }) => [topic, topicId]))
   const names = new Map(wanted.map(({ topic, topicId }) => [topicId, topic]))
-  const topics = grouped(wanted).map(({ topic, partitions }) => {
-    return { name: topic, topicId: ids.get(topic) ?? zeroUuid, partitionIndexes: partitions }
+  const topics = [...Map.groupBy(wanted, ({ topic }) => topic)].map(([name, all]) => {
+    const partitionIndexes = all.map(({ partition }) => partition)
+    return { name, topicId: all.at(-1)?.topicId ?? zeroUuid, partitionIndexes }
   })
   let isByTopicId = false
   const body = (version: number) => {
@@ -224,14 +209,4 @@ export async function committedOffsets(
     }
   }
   return { offsets: found, isByTopicId, hasStarted: response.groups[0]?.klammHasStarted ?? false }
-}
-
-function grouped(list: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
-  const byTopic = new Map<string, number[]>()
-  for (const { topic, partition } of list) {
-    const partitions = byTopic.get(topic)
-    if (partitions === undefined) byTopic.set(topic, [partition])
-    else partitions.push(partition)
-  }
-  return [...byTopic].map(([topic, partitions]) => ({ topic, partitions }))
 }

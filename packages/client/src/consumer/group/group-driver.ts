@@ -4,6 +4,7 @@
 import type { Timer } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
 import type { KafkaError } from '../../errors.ts'
+import { finishesBefore } from '../../network/with-timeout.ts'
 import type { Partitions } from './assignors/partitions.ts'
 import type { GroupEffect, MemberIdentity, NewAssignment } from './core/effects.ts'
 import type { GroupError } from './core/error-actions.ts'
@@ -127,13 +128,8 @@ export abstract class GroupDriver<E = unknown> {
    */
   async leave(signal: AbortSignal): Promise<void> {
     this.#left ??= Promise.withResolvers()
-    const { promise, resolve } = this.#left
-    const onAbort = (): void => resolve()
-    if (signal.aborted) resolve()
-    else signal.addEventListener('abort', onAbort, { once: true })
     this.input(() => this.membership.leave())
-    await promise
-    signal.removeEventListener('abort', onAbort)
+    await finishesBefore(this.#left.promise, signal)
     this.stop()
   }
 

@@ -1,6 +1,7 @@
 // KafkaJS's ACL API, which uses the protocol's numeric codes.
 
 import { CreateAcls, DeleteAcls, DescribeAcls } from '@klamm/protocol'
+import type { AclInNumbers } from '../../admin/acls.ts'
 import { throwIfFailed } from '../../admin/results.ts'
 import { settleOne } from '../../admin/retry-loop.ts'
 import type { ClientCore } from '../../core.ts'
@@ -128,11 +129,7 @@ function filterRequest(filter: AclFilter) {
   }
 }
 
-interface Resource {
-  readonly resourceType: number
-  readonly resourceName: string
-  readonly patternType: number
-}
+type Resource = Omit<AclInNumbers, keyof Acl>
 
 /**
  * Converts a resource to KafkaJS's format. The casts are needed because brokers may return types
@@ -146,12 +143,7 @@ function resourceOf({ resourceType, resourceName, patternType }: Resource): AclR
   }
 }
 
-interface Rule {
-  readonly principal: string
-  readonly host: string
-  readonly operation: number
-  readonly permissionType: number
-}
+type Rule = Pick<AclInNumbers, keyof Acl>
 
 function aclOf({ principal, host, operation, permissionType }: Rule): Acl {
   return {

@@ -39,7 +39,7 @@ export class Admin {
   readonly #retry: RetryOptions
   readonly #logger: Logger
   readonly #events: Events<AdminPayloads>
-  readonly #network: NetworkEvents
+  readonly #network: NetworkEvents<'admin'>
   readonly #clientHolder = new ClientHolder(() => this.#open())
 
   constructor(shared: Shared, config: AdminConfig) {
@@ -47,15 +47,7 @@ export class Admin {
     this.#retry = { ...shared.config.retry, ...config.retry }
     this.#logger = shared.logger.namespace('Admin')
     this.#events = new Events(adminEvents, shared.clock, this.#logger)
-    const events = this.#events
-    this.#network = new NetworkEvents(
-      {
-        request: payload => events.emit('admin.network.request', payload),
-        request_timeout: payload => events.emit('admin.network.request_timeout', payload),
-        request_queue_size: payload => events.emit('admin.network.request_queue_size', payload),
-      },
-      () => shared.clock.wallMs(),
-    )
+    this.#network = new NetworkEvents('admin', this.#events, shared.clock)
   }
 
   async connect(): Promise<void> {

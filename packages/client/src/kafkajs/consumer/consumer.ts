@@ -58,7 +58,7 @@ export class Consumer {
   readonly #retry: RetryOptions
   readonly #logger: Logger
   readonly #events: Events<ConsumerPayloads>
-  readonly #network: NetworkEvents
+  readonly #network: NetworkEvents<'consumer'>
   readonly #assignors: readonly (AssignorName | PatientAssignor)[]
   /** The last subscription that matches a topic takes precedence. */
   #subscriptions: Subscription[] = []
@@ -85,15 +85,7 @@ export class Consumer {
     this.#retry = { ...shared.config.retry, ...config.retry }
     this.#logger = shared.logger.namespace('Consumer')
     this.#events = new Events(consumerEvents, clock, this.#logger)
-    const events = this.#events
-    this.#network = new NetworkEvents(
-      {
-        request: payload => events.emit('consumer.network.request', payload),
-        request_timeout: payload => events.emit('consumer.network.request_timeout', payload),
-        request_queue_size: payload => events.emit('consumer.network.request_queue_size', payload),
-      },
-      () => clock.wallMs(),
-    )
+    this.#network = new NetworkEvents('consumer', this.#events, shared.clock)
     const { partitionAssigners = [PartitionAssigners.roundRobin] } = config
     const cluster = createCluster(() => this.#core)
     const context = { cluster, groupId, logger: this.#logger }

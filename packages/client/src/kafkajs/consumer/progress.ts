@@ -2,7 +2,7 @@
 // yet, and counts the consumer's seeks and pauses.
 
 import type { TopicPartition } from '../../consumer/group/assignors/partitions.ts'
-import type { Offsets } from './run-config.ts'
+import type { ConsumerRunConfig, Offsets } from './run-config.ts'
 
 interface Resolved extends TopicPartition {
   /** The next offset to read. */
@@ -61,7 +61,7 @@ export class Progress {
 
   /** Whether `autoCommitThreshold` or `autoCommitInterval` has been reached. */
   isCommitDue(
-    { autoCommitThreshold: threshold, autoCommitInterval: intervalMs }: CommitTimes,
+    { autoCommitThreshold: threshold, autoCommitInterval: intervalMs }: ConsumerRunConfig,
     nowMs: number,
   ): boolean {
     if (this.#messages === 0) return false
@@ -93,9 +93,4 @@ export class Progress {
   seeks(topic: string, partition: number): number {
     return this.#seeks.get(`${topic}-${partition}`) ?? 0
   }
-}
-
-interface CommitTimes {
-  readonly autoCommitThreshold?: number | null
-  readonly autoCommitInterval?: number | null
 }

@@ -66,7 +66,7 @@ export class Producer implements Sender {
   readonly #retry: RetryOptions
   readonly #logger: Logger
   readonly #events: Events<ProducerPayloads>
-  readonly #network: NetworkEvents
+  readonly #network: NetworkEvents<'producer'>
   /** The custom partitioner; undefined if a built-in one is used. */
   readonly #partition: ReturnType<ICustomPartitioner> | undefined
   readonly #nonTransactional = new ClientHolder(() => this.#open(undefined))
@@ -83,15 +83,7 @@ export class Producer implements Sender {
     this.#retry = { ...shared.config.retry, ...config.retry }
     this.#logger = shared.logger.namespace('Producer')
     this.#events = new Events(producerEvents, shared.clock, this.#logger)
-    const events = this.#events
-    this.#network = new NetworkEvents(
-      {
-        request: payload => events.emit('producer.network.request', payload),
-        request_timeout: payload => events.emit('producer.network.request_timeout', payload),
-        request_queue_size: payload => events.emit('producer.network.request_queue_size', payload),
-      },
-      () => shared.clock.wallMs(),
-    )
+    this.#network = new NetworkEvents('producer', this.#events, shared.clock)
     if (ownPartitioner(createPartitioner) === undefined) this.#partition = createPartitioner?.()
   }
 

@@ -5,15 +5,7 @@ import type { JobReceipt, QueueParts, Wait } from '../backend/backend.ts'
 import type { JobSelector } from '../backend/selector.ts'
 import type { QueueContext } from '../cluster/stored-queue.ts'
 import { needsKlamm } from '../errors/errors.ts'
-import type {
-  AddOptions,
-  BulkJob,
-  DelayedJob,
-  JobCounts,
-  JobScheduler,
-  JobStatus,
-  WaitingJob,
-} from '../types/types.ts'
+import type { AddOptions, BulkJob, JobScheduler } from '../types/types.ts'
 import type { Backend, JobSource, WorkerParts } from '../working/job-source.ts'
 import { DeadLetterSelector } from './dead-letter-selector.ts'
 import { DeadLetterLog } from './dead-letters.ts'
@@ -25,7 +17,7 @@ import { ShareSource } from './share-source.ts'
 
 export class KafkaQueue<Data, Result> implements Backend<Data, Result> {
   readonly deadLetters: DeadLetterLog<Data>
-  readonly reader: Backend<Data, Result>['reader'] = this
+  readonly reader: Backend<Data, Result>['reader']
   readonly #parts: QueueParts<Data, Result>
   readonly #context: QueueContext
   readonly #jobs: JobProducer<Data>
@@ -41,6 +33,12 @@ export class KafkaQueue<Data, Result> implements Backend<Data, Result> {
     this.#jobs = new JobProducer(parts)
     this.#canceller = new JobCanceller(context, producer)
     this.#watcher = new JobWatcher(context, results)
+    this.reader = {
+      status: id => this.#watcher.status(id),
+      counts: () => countJobs(context),
+      waiting: limit => listDueJobs(context, data, limit),
+      delayed: async () => [],
+    }
   }
 
   selector(): JobSelector<Data, Result> {
@@ -61,22 +59,6 @@ export class KafkaQueue<Data, Result> implements Backend<Data, Result> {
 
   wait(job: WatchedJob, options: Wait): Promise<Result> {
     return this.#watcher.wait(job, options)
-  }
-
-  status(id: string): Promise<JobStatus<Result>> {
-    return this.#watcher.status(id)
-  }
-
-  counts(): Promise<JobCounts> {
-    return countJobs(this.#context)
-  }
-
-  waiting(limit: number): Promise<WaitingJob<Data>[]> {
-    return listDueJobs(this.#context, this.#parts.data, limit)
-  }
-
-  delayed(): Promise<DelayedJob<Data>[]> {
-    return Promise.resolve([])
   }
 
   setScheduler(): Promise<void> {

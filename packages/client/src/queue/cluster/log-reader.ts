@@ -60,17 +60,16 @@ export function partitionError(
 }
 
 /**
- * Looks up an offset with ListOffsets. By default, `latest` means the last stable offset. If
+ * Looks up an offset with ListOffsets. `latest` means the last stable offset. If
  * `spec` is a timestamp and no record is at or after it, returns -1.
  */
 export async function offsetAt(
   core: ClientCore,
   at: TopicPartition,
   spec: OffsetSpec,
-  isolationLevel: 'read_committed' | 'read_uncommitted' = 'read_committed',
 ): Promise<number> {
   const query = { topic: at.topic, partition: at.partition, at: spec }
-  const [found] = await listOffsets(core, [query], { isolationLevel })
+  const [found] = await listOffsets(core, [query], { isolationLevel: 'read_committed' })
   return found?.offset ?? -1
 }
 

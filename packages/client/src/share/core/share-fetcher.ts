@@ -43,14 +43,10 @@ export class ShareFetcher<M> {
 
   /** Applies a new assignment or new leaders. */
   assign(ids: readonly SharePartitionId[], leaderOf: LeaderOf): void {
-    const byLeader = new Map<number, SharePartitionId[]>()
-    for (const id of ids) {
-      const leaderId = leaderOf(id)
-      if (leaderId < 0) continue
-      const led = byLeader.get(leaderId) ?? []
-      byLeader.set(leaderId, led)
-      led.push(id)
-    }
+    const byLeader = Map.groupBy(
+      ids.filter(id => leaderOf(id) >= 0),
+      id => leaderOf(id),
+    )
     this.#leaderCount = byLeader.size
     const onFinished = (acquisition: Acquisition<M>): void => void this.#finished.push(acquisition)
     for (const leaderId of byLeader.keys()) {

@@ -84,7 +84,6 @@ export class FetchPartition {
   /** -1 until the first Fetch response. */
   highWatermark = -1
   lastStableOffset = -1
-  logStartOffset = -1
   bufferedBytes = 0
   /** Buffer space beyond the partition's share, which idle partitions do not use. */
   borrowedBytes = 0
@@ -126,11 +125,6 @@ export class FetchPartition {
 
   get hasBatches(): boolean {
     return this.#head < this.#batches.length
-  }
-
-  /** Whether a batch can be delivered now. */
-  get isReady(): boolean {
-    return !this.isPaused && this.#head < this.#batches.length
   }
 
   /** Whether the position is known. */

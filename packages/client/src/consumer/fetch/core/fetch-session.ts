@@ -45,10 +45,6 @@ export class FetchSession {
   #usesTopicIds = false
   #cached = new Map<string, PartitionRequest>()
 
-  get partitionCount(): number {
-    return this.#cached.size
-  }
-
   /**
    * Builds a request after which the broker's session contains exactly the partitions in
    * `partitionRequests`.

@@ -334,7 +334,6 @@ export class Fetcher {
   ): void {
     partition.highWatermark = data.highWatermark
     partition.lastStableOffset = data.lastStableOffset
-    partition.logStartOffset = data.logStartOffset
     const { preferredReadReplica, records } = data
     if (preferredReadReplica >= 0 && preferredReadReplica !== plan.brokerId) {
       partition.readReplicaId = preferredReadReplica

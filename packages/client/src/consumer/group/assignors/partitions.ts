@@ -14,16 +14,10 @@ export const noPartitions: Partitions = new Map()
 
 /** Builds a set from an unordered list, removing duplicates. */
 export function partitionsOf(list: Iterable<TopicPartition>): Partitions {
-  const byTopic = new Map<string, Set<number>>()
-  for (const { topic, partition } of list) {
-    const known = byTopic.get(topic)
-    if (known === undefined) byTopic.set(topic, new Set([partition]))
-    else known.add(partition)
-  }
-  const topics = [...byTopic.keys()].sort(compareText)
-  return new Map(
-    topics.map(topic => [topic, [...(byTopic.get(topic) ?? [])].sort((a, b) => a - b)]),
-  )
+  const byTopic = [...Map.groupBy(list, ({ topic }) => topic)].sort(([a], [b]) => compareText(a, b))
+  const numbersOf = (all: readonly TopicPartition[]): number[] =>
+    [...new Set(all.map(({ partition }) => partition))].sort((a, b) => a - b)
+  return new Map(byTopic.map(([topic, all]) => [topic, numbersOf(all)]))
 }
 
 /** Flattens the set, sorted by topic and partition. */
