@@ -83,14 +83,9 @@ export class ProvisionedCluster {
     // No supervisor is running, so unfinished operations were interrupted.
     markInterrupted(operations)
     if (operations.length === 0) return undefined
-    const left = operations.map(operation => {
-      return operation.state === 'running'
-        ? { ...operation, state: 'interrupted' as const }
-        : operation
-    })
-    const state = stateOf(left, false)
+    const state = stateOf(operations, false)
     const noSupervisor = { pid: undefined, version: undefined, clusterId: undefined, brokers: [] }
-    return { ...noSupervisor, state, operations: left, spec, expandedBytes: grownBytes }
+    return { ...noSupervisor, state, operations, spec, expandedBytes: grownBytes }
   }
 
   /**

@@ -8,7 +8,7 @@ import { readYaml } from '@klamm/node/config/yaml/read-yaml'
 import { validationError } from '@klamm/node/config/yaml/validation-error'
 import { stringify } from 'yaml'
 import { isSecretConfig } from './plan/plan-steps.ts'
-import { listenerName, startSpec } from './plan/settings.ts'
+import { isUnauthenticated, listenerName, startSpec } from './plan/settings.ts'
 import {
   type CheckedProvision,
   namePattern,
@@ -36,8 +36,7 @@ export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): Checke
   const { topics, users, acls, access, config } = parsed.data
   checkedConfig(config)
   for (const [i, topic] of topics.entries()) checkTopicConfig(`topics.${i}.config`, topic.config)
-  const isOpen = access.listeners.every(({ protocol }) => protocol === 'PLAINTEXT')
-  if (isOpen && users.length + acls.length > 0) {
+  if (isUnauthenticated(access.listeners) && users.length + acls.length > 0) {
     throw new ConfigError(
       'access.listeners: users and acls require a listener with authentication (SASL or SSL)',
     )

@@ -5,7 +5,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { assert } from '@klamm/base'
-import { type Clock, ConfigError } from '@klamm/base/env'
+import { type Clock, ConfigError, messageOf } from '@klamm/base/env'
 import { replaceFile, systemCode } from '@klamm/base/node'
 import { z } from 'zod'
 import type { FullAcl } from './plan/plan-steps.ts'
@@ -172,9 +172,7 @@ export class StateFile {
   async end(operation: Operation, error?: unknown): Promise<void> {
     operation.state = error === undefined ? 'done' : 'failed'
     operation.endedMs = this.#clock.wallMs()
-    if (error !== undefined) {
-      operation.error = error instanceof Error ? error.message : String(error)
-    }
+    if (error !== undefined) operation.error = messageOf(error)
     this.#save()
   }
 

@@ -1,5 +1,6 @@
 // Counts one thread's records, errors and latencies, interval by interval.
 
+import { messageOf } from '@klamm/base/env'
 import { KafkaError } from '@klamm/client'
 import { encodeIntoCompressedBase64, type Histogram } from 'hdr-histogram-js'
 import { histogramOf, newHistogram, recordLatency } from './latencies.ts'
@@ -42,8 +43,7 @@ export class Meter {
 
   failed(error: unknown, count: number): void {
     const code = KafkaError.is(error) ? error.code : 'ERR_UNKNOWN'
-    const message = error instanceof Error ? error.message : String(error)
-    addErrors(this.#errors, { code, count, message })
+    addErrors(this.#errors, { code, count, message: messageOf(error) })
   }
 
   /** Returns the counts since the previous call. */

@@ -1,7 +1,7 @@
 // Carries out a recovery that an operator has confirmed on a running broker: stops the broker,
 // rewrites its directory, and starts it again in the same thread. It runs in the simulator too.
 
-import type { Clock, Logger } from '@klamm/base/env'
+import { type Clock, type Logger, messageOf } from '@klamm/base/env'
 import {
   type BackupComparison,
   type Broker,
@@ -74,7 +74,7 @@ export class RecoveryRestart {
         unknown: gapText(brokerId, gap),
       })
     } catch (error) {
-      this.#failure = error instanceof Error ? error.message : String(error)
+      this.#failure = messageOf(error)
       log.error('the recovery failed', { error })
     }
   }

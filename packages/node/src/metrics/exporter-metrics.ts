@@ -3,7 +3,7 @@
 // series continues after a failover.
 
 import type { GroupReport, LeadershipReport, ReplicaReport } from '@klamm/broker'
-import { type Metric, type Metrics, oncePerScrape, type Sample } from './metric.ts'
+import { type Metric, type Metrics, oncePerScrape, type Sample, sampleOf } from './metric.ts'
 import type { NodeReport } from './node-report.ts'
 
 interface LeaderPartition {
@@ -13,19 +13,15 @@ interface LeaderPartition {
   readonly leaderId: number
 }
 
-function partitionGauge(
-  help: string,
-  value: (partition: LeaderPartition) => number | undefined,
-): Metric {
-  const samples = (reports: readonly NodeReport[]): Sample[] => {
-    const found: Sample[] = []
-    for (const partition of ledPartitions(reports)) {
-      const its = value(partition)
-      if (its !== undefined) found.push({ labels: partition.labels, value: its })
-    }
-    return found
-  }
-  return { type: 'gauge', help, samples }
+/** A gauge with a sample for each item of the cluster that has a value. */
+function gaugeOver<T extends Pick<Sample, 'labels'>>(
+  itemsOf: (reports: readonly NodeReport[]) => readonly T[],
+) {
+  return (help: string, value: (item: T) => number | undefined): Metric => ({
+    type: 'gauge',
+    help,
+    samples: reports => itemsOf(reports).flatMap(item => sampleOf(item.labels, value(item))),
+  })
 }
 
 /** One entry per partition. If two brokers claim leadership, the higher high watermark wins. */
@@ -117,18 +113,6 @@ const committed = oncePerScrape((reports): readonly Committed[] => {
   )
 })
 
-function groupOffsetGauge(
-  help: string,
-  value: (committed: Committed) => number | undefined,
-): Metric {
-  const samples = (reports: readonly NodeReport[]): Sample[] =>
-    committed(reports).flatMap(each => {
-      const found = value(each)
-      return found === undefined ? [] : [{ labels: each.labels, value: found }]
-    })
-  return { type: 'gauge', help, samples }
-}
-
 /** The sum over a topic's partitions. Omitted if the value of any partition is unknown. */
 function sums(reports: readonly NodeReport[], value: (committed: Committed) => number | undefined) {
   const sums = new Map<
@@ -172,6 +156,9 @@ function lagSum(help: string): Metric {
   }
   return { type: 'gauge', help, samples }
 }
+
+const partitionGauge = gaugeOver(ledPartitions)
+const groupOffsetGauge = gaugeOver(committed)
 
 export const exporterMetrics: Metrics = {
   kafka_brokers: clusterGauge('Unfenced brokers', ({ brokers }) => {

@@ -3,7 +3,7 @@
 
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { addressText, ConfigError } from '@klamm/base/env'
+import { addressText, ConfigError, messageOf } from '@klamm/base/env'
 import { type HttpServer, isAllowedHostHeader, listenHttp, systemCode } from '@klamm/base/node'
 import { type Observed, responseFor } from './routes.ts'
 
@@ -120,7 +120,7 @@ async function respond(
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' })
     response.end(method === 'HEAD' ? undefined : body)
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     response.writeHead(500, { 'content-type': 'text/plain' }).end(`${reason}\n`)
   }
 }

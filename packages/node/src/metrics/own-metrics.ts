@@ -2,7 +2,7 @@
 // time by stage, and event loop delay.
 
 import type { ApiTimes } from '@klamm/broker'
-import { type Metrics, perBroker, type Sample } from './metric.ts'
+import { counter, gauge, type Metrics, perBroker, type Sample } from './metric.ts'
 import type { NodeReport } from './node-report.ts'
 
 const duration = 'klamm_request_duration_seconds'
@@ -53,16 +53,14 @@ export const ownMetrics: Metrics = {
     report =>
       requestsOf(report, (times, labels) => histogram(times, labels, report.requests.boundsMs)),
   ),
-  klamm_request_stage_seconds_total: perBroker(
-    'counter',
+  klamm_request_stage_seconds_total: counter(
     'Request time by stage: queue, handler, waiting, sending',
     report => requestsOf(report, stages),
   ),
-  klamm_request_bytes_total: perBroker('counter', 'Request bytes received', report =>
+  klamm_request_bytes_total: counter('Request bytes received', report =>
     requestsOf(report, ({ requestBytes }, labels) => [{ labels, value: requestBytes }]),
   ),
-  klamm_throttled_seconds_total: perBroker(
-    'counter',
+  klamm_throttled_seconds_total: counter(
     'Time that client connections were throttled by quotas',
     ({ connections }) => connections.throttledMs / 1_000,
   ),
@@ -72,126 +70,101 @@ export const ownMetrics: Metrics = {
     samples: reports =>
       reports.slice(0, 1).map(each => ({ labels: { cluster_id: each.clusterId }, value: 1 })),
   },
-  klamm_broker_clock_offset_seconds: perBroker(
-    'gauge',
+  klamm_broker_clock_offset_seconds: gauge(
     'How far the clock of the broker is ahead of the others; 0 while they agree within 10 s',
     ({ brokerId, clockSkews }) =>
       (clockSkews.find(each => each.brokerId === brokerId)?.offsetMs ?? 0) / 1_000,
   ),
-  klamm_certificate_expiry_timestamp_seconds: perBroker(
-    'gauge',
+  klamm_certificate_expiry_timestamp_seconds: gauge(
     'When a certificate that the broker has loaded expires',
     report => certificateSamples(report, 'validToMs'),
   ),
-  klamm_certificate_warning_timestamp_seconds: perBroker(
-    'gauge',
+  klamm_certificate_warning_timestamp_seconds: gauge(
     'From when the renewal of that certificate is overdue',
     report => certificateSamples(report, 'warnFromMs'),
   ),
   // Every broker reports every demotion, because the slow one may not respond to a scrape.
-  klamm_demoted_broker: perBroker(
-    'gauge',
+  klamm_demoted_broker: gauge(
     '1 for each broker that is demoted for being much slower than the others',
     ({ demoted }) =>
       demoted.map(({ brokerId, host, cause }) => {
         return { labels: { demoted: brokerId, demoted_host: host, cause }, value: 1 }
       }),
   ),
-  klamm_broker_serving: perBroker('gauge', '1 when the broker is unfenced', report =>
-    Number(report.isServing),
-  ),
-  klamm_broker_restarts_total: perBroker(
-    'counter',
+  klamm_broker_serving: gauge('1 when the broker is unfenced', report => Number(report.isServing)),
+  klamm_broker_restarts_total: counter(
     'Restarts of the broker after a crash',
-    ({ breaks }) => (breaks === undefined ? [] : breaks),
+    ({ breaks }) => breaks,
   ),
-  klamm_disk_free_bytes: perBroker(
-    'gauge',
+  klamm_disk_free_bytes: gauge(
     'Free bytes on the volume of the data directory',
     ({ disk }) => disk.freeBytes,
   ),
-  klamm_disk_used_bytes: perBroker(
-    'gauge',
+  klamm_disk_used_bytes: gauge(
     'Bytes used by the broker in its data directory',
     ({ disk }) => disk.usedBytes,
   ),
-  klamm_disk_reads_total: perBroker(
-    'counter',
+  klamm_disk_reads_total: counter(
     'Reads of old batches and index pages in other threads',
     ({ disk }) => disk.reads?.count ?? 0,
   ),
-  klamm_disk_read_bytes_total: perBroker(
-    'counter',
+  klamm_disk_read_bytes_total: counter(
     'Bytes of those reads in other threads',
     ({ disk }) => disk.reads?.bytes ?? 0,
   ),
-  klamm_disk_read_wait_seconds_total: perBroker(
-    'counter',
+  klamm_disk_read_wait_seconds_total: counter(
     'Time from the request of each group of such reads to its end',
     ({ disk }) => (disk.reads?.waitMs ?? 0) / 1_000,
   ),
-  klamm_disk_blocking_reads_total: perBroker(
-    'counter',
+  klamm_disk_blocking_reads_total: counter(
     'Reads for which the event loop has waited',
     ({ disk }) => disk.reads?.blockingCount ?? 0,
   ),
-  klamm_disk_blocking_read_seconds_total: perBroker(
-    'counter',
+  klamm_disk_blocking_read_seconds_total: counter(
     'Time for which the event loop has waited for reads',
     ({ disk }) => (disk.reads?.blockingMs ?? 0) / 1_000,
   ),
-  klamm_disk_regrouped_bytes_total: perBroker(
-    'counter',
+  klamm_disk_regrouped_bytes_total: counter(
     'Bytes of small batches that were copied side by side',
     ({ disk }) => disk.regroupedBytes ?? 0,
   ),
-  klamm_volume_bytes: perBroker(
-    'gauge',
+  klamm_volume_bytes: gauge(
     'Size of the volume of the data directory, in bytes',
     ({ disk }) => disk.totalBytes,
   ),
-  klamm_volume_expansions_total: perBroker(
-    'counter',
+  klamm_volume_expansions_total: counter(
     'Number of times that the volume of the broker was expanded',
     ({ disk }) => disk.expansions,
   ),
-  klamm_disk_full: perBroker(
-    'gauge',
+  klamm_disk_full: gauge(
     '1 while the broker accepts no produce requests because its disk is full',
     ({ disk }) => Number(disk.isFull),
   ),
-  klamm_backup_age_seconds: perBroker(
-    'gauge',
+  klamm_backup_age_seconds: gauge(
     'Time since the cluster last equalled its newest restore point, or since the broker started',
-    ({ backup }) => (backup === undefined ? [] : backup.ageMs / 1_000),
+    ({ backup }) => backup && backup.ageMs / 1_000,
   ),
-  klamm_backup_interval_seconds: perBroker(
-    'gauge',
+  klamm_backup_interval_seconds: gauge(
     'Configured time between restore points',
-    ({ backup }) => (backup === undefined ? [] : backup.intervalMs / 1_000),
+    ({ backup }) => backup && backup.intervalMs / 1_000,
   ),
-  klamm_backup_point_timestamp_seconds: perBroker(
-    'gauge',
+  klamm_backup_point_timestamp_seconds: gauge(
     'Time of the newest restore point; 0 if the broker knows of none',
-    ({ backup }) => (backup === undefined ? [] : (backup.pointMs ?? 0) / 1_000),
+    ({ backup }) => backup && (backup.pointMs ?? 0) / 1_000,
   ),
-  klamm_backup_verified_timestamp_seconds: perBroker(
-    'gauge',
+  klamm_backup_verified_timestamp_seconds: gauge(
     'Time at which the last successful verification of a restore point began; 0 if none is known',
-    ({ backup }) => (backup === undefined ? [] : (backup.verifiedMs ?? 0) / 1_000),
+    ({ backup }) => backup && (backup.verifiedMs ?? 0) / 1_000,
   ),
-  klamm_backup_verification_failed: perBroker(
-    'gauge',
+  klamm_backup_verification_failed: gauge(
     '1 while an object of the newest restore point is missing, corrupt or cannot be read',
-    ({ backup }) => (backup === undefined ? [] : Number(backup.damage !== undefined)),
+    ({ backup }) => backup && Number(backup.damage !== undefined),
   ),
-  klamm_backup_point_incomplete: perBroker(
-    'gauge',
+  klamm_backup_point_incomplete: gauge(
     '1 while the newest restore point has an earlier state of an unavailable partition',
-    ({ backup }) => (backup === undefined ? [] : Number(backup.incomplete !== undefined)),
+    ({ backup }) => backup && Number(backup.incomplete !== undefined),
   ),
-  klamm_event_loop_delay_seconds: perBroker(
-    'gauge',
+  klamm_event_loop_delay_seconds: gauge(
     'Event loop delay of the broker since the last scrape; quantile 1 is the maximum',
     ({ process: { eventLoop } }) => {
       if (eventLoop === undefined) return []

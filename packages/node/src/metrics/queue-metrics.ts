@@ -8,45 +8,17 @@ import {
   eventCells,
   type Figures,
 } from '@klamm/protocol/job-statistics'
-import { type Metric, type Metrics, perBroker, type Sample } from './metric.ts'
-import type { NodeReport } from './node-report.ts'
+import { type Metric, type Metrics, metricsPer, perBroker, type Sample } from './metric.ts'
 
-type Jobs = NonNullable<NonNullable<NodeReport['jobStores']>[number]['jobs']>
+const perPartition = metricsPer(({ jobStores }) =>
+  jobStores.flatMap(({ topic, partition, jobs }) => (jobs ? [[{ topic, partition }, jobs]] : [])),
+)
 
-function perPartition(type: Metric['type'], help: string, of: (jobs: Jobs) => number): Metric {
-  return perBroker(type, help, ({ jobStores }) =>
-    jobStores.flatMap(({ topic, partition, jobs }) =>
-      jobs === undefined ? [] : { labels: { topic, partition }, value: of(jobs) },
-    ),
-  )
-}
-
-function perSubscription(
-  help: string,
-  valueIn: (subscription: NonNullable<Jobs['subscription']>) => number,
-): Metric {
-  return perBroker('gauge', help, ({ jobStores }) =>
-    jobStores.flatMap(({ topic, jobs }) =>
-      jobs?.subscription ? { labels: { topic }, value: valueIn(jobs.subscription) } : [],
-    ),
-  )
-}
-
-/** A metric with one sample per partition for each value of `label`. */
-function perPartitionBy(
-  label: string,
-  type: Metric['type'],
-  help: string,
-  of: (jobs: Jobs) => Readonly<Record<string, number>>,
-): Metric {
-  return perBroker(type, help, ({ jobStores }) =>
-    jobStores.flatMap(({ topic, partition, jobs }) =>
-      Object.entries(jobs === undefined ? {} : of(jobs)).map(([name, value]) => {
-        return { labels: { topic, partition, [label]: name }, value }
-      }),
-    ),
-  )
-}
+const perSubscription = metricsPer(({ jobStores }) =>
+  jobStores.flatMap(({ topic, jobs }) =>
+    jobs?.subscription ? [[{ topic }, jobs.subscription]] : [],
+  ),
+)
 
 /**
  * A metric for each job name. It starts at 0 on each leader: if it went on from the last leader's
@@ -88,20 +60,17 @@ function histogram(duration: keyof typeof durationCells, help: string): Metric {
 }
 
 export const queueMetrics: Metrics = {
-  klamm_queue_jobs: perPartitionBy(
+  klamm_queue_jobs: perPartition.gaugeBy(
     'state',
-    'gauge',
     'Jobs in a job store, by state',
     ({ counts }) => counts,
   ),
-  klamm_queue_retrying_jobs: perPartition(
-    'gauge',
+  klamm_queue_retrying_jobs: perPartition.gauge(
     "Jobs that wait for a retry, their own or a step's",
     ({ retrying }) => retrying,
   ),
-  klamm_queue_events_total: perPartitionBy(
+  klamm_queue_events_total: perPartition.counterBy(
     'event',
-    'counter',
     'Jobs that were added, completed or became dead, and attempts that failed',
     ({ totals }) => totals,
   ),
@@ -121,53 +90,46 @@ export const queueMetrics: Metrics = {
     'running',
     'Time from the claim of a job until it completed, failed or was suspended',
   ),
-  klamm_queue_stuck_jobs: perPartitionBy(
+  klamm_queue_stuck_jobs: perPartition.gaugeBy(
     'reason',
-    'gauge',
     'Jobs that wait until somebody acts',
     ({ stuck }) => (stuck === undefined ? {} : { [stuck.reason]: stuck.jobs }),
   ),
-  klamm_queue_overdue_active_jobs: perPartition(
-    'gauge',
+  klamm_queue_overdue_active_jobs: perPartition.gauge(
     'Active jobs that show no sign of progress, and are not known to take so long',
     ({ overdue = 0 }) => overdue,
   ),
-  klamm_queue_invalid_jobs: perPartitionBy(
+  klamm_queue_invalid_jobs: perPartition.gaugeBy(
     'state',
-    'gauge',
     'Jobs that a schema has rejected, and that wait for another build or are dead letters',
     ({ invalid }) => invalid ?? {},
   ),
-  klamm_subscription_missed_events: perSubscription(
+  klamm_subscription_missed_events: perSubscription.gauge(
     'Events that the topic deleted before the subscription read them',
     ({ missed }) => missed,
   ),
-  klamm_subscription_passed_over_events: perSubscription(
+  klamm_subscription_passed_over_events: perSubscription.gauge(
     'Events that had no handler, and that are neither delivered nor dropped yet',
     ({ passedOver }) => passedOver?.count ?? 0,
   ),
-  klamm_subscription_full: perSubscription(
+  klamm_subscription_full: perSubscription.gauge(
     '1 while the subscription has too many unfinished jobs to read further events',
     ({ isFull }) => Number(isFull),
   ),
-  klamm_queue_oldest_waiting_seconds: perPartition(
-    'gauge',
+  klamm_queue_oldest_waiting_seconds: perPartition.gauge(
     'How long the oldest waiting job has been due',
     ({ oldestWaitingMs }) => oldestWaitingMs / 1_000,
   ),
-  klamm_queue_overdue_seconds: perPartition(
-    'gauge',
+  klamm_queue_overdue_seconds: perPartition.gauge(
     'How long the first delayed job has been due without becoming a waiting job',
     ({ overdueMs }) => overdueMs / 1_000,
   ),
-  klamm_queue_workers: perPartition(
-    'gauge',
+  klamm_queue_workers: perPartition.gauge(
     'Workers that are connected to the partition',
     ({ workers }) => workers,
   ),
-  klamm_queue_held: perPartitionBy(
+  klamm_queue_held: perPartition.gaugeBy(
     'reason',
-    'gauge',
     '1 while the queue is paused, or while a limit keeps all waiting jobs from starting',
     ({ isPaused, heldBy }) => ({
       pause: Number(isPaused),
@@ -179,18 +141,15 @@ export const queueMetrics: Metrics = {
       outbox: Number(heldBy === 'outbox'),
     }),
   ),
-  klamm_queue_too_new_jobs: perPartition(
-    'gauge',
+  klamm_queue_too_new_jobs: perPartition.gauge(
     'Waiting jobs whose version is above that of all connected workers',
     ({ tooNew = 0 }) => tooNew,
   ),
-  klamm_queue_outbox_messages: perPartition(
-    'gauge',
+  klamm_queue_outbox_messages: perPartition.gauge(
     'Jobs and results for other partitions, and copies of dead letters, that are not delivered yet',
     ({ outbox }) => outbox,
   ),
-  klamm_queue_bytes: perPartition(
-    'gauge',
+  klamm_queue_bytes: perPartition.gauge(
     'Size of the rows of a job store, with its history',
     ({ bytes }) => bytes,
   ),

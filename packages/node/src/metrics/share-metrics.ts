@@ -1,6 +1,6 @@
 // Metrics of share groups and job queues, from the leader of each partition.
 
-import { type Metric, type Metrics, perBroker } from './metric.ts'
+import { type Metrics, metricsPer } from './metric.ts'
 import type { NodeReport } from './node-report.ts'
 
 type Reported = NonNullable<NodeReport['sharePartitions']>[number]
@@ -27,77 +27,44 @@ function sharesOf({ sharePartitions, jobStores }: NodeReport): ShareReport[] {
   return [...others, ...ofStores]
 }
 
-function perPartition(
-  type: Metric['type'],
-  help: string,
-  of: (report: ShareReport) => number | undefined,
-) {
-  return perBroker(type, help, broker =>
-    sharesOf(broker).flatMap(report => {
-      const value = of(report)
-      return value === undefined ? [] : { labels: labelsOf(report), value }
-    }),
-  )
-}
-
-/** A metric with one sample per partition for each value of `label`. */
-function perPartitionBy(
-  label: string,
-  type: Metric['type'],
-  help: string,
-  of: (report: ShareReport) => Readonly<Record<string, number | undefined>>,
-) {
-  return perBroker(type, help, broker =>
-    sharesOf(broker).flatMap(report =>
-      Object.entries(of(report)).flatMap(([name, value]) => {
-        if (value === undefined) return []
-        return { labels: { ...labelsOf(report), [label]: name }, value }
-      }),
-    ),
-  )
-}
-
-function labelsOf({ groupId: group, topic, partition }: ShareReport) {
-  return { group, topic, partition }
-}
+const perPartition = metricsPer(report =>
+  sharesOf(report).map(each => {
+    const { groupId: group, topic, partition } = each
+    return [{ group, topic, partition }, each]
+  }),
+)
 
 export const shareMetrics: Metrics = {
-  klamm_share_records: perPartitionBy(
+  klamm_share_records: perPartition.gaugeBy(
     'state',
-    'gauge',
     'Records that a share group has not finished processing, by state',
     ({ records: { waiting, active, backingOff, deadLettering } }) => {
       return { waiting, active, backing_off: backingOff, dead_lettering: deadLettering }
     },
   ),
-  klamm_share_oldest_waiting_seconds: perPartition(
-    'gauge',
+  klamm_share_oldest_waiting_seconds: perPartition.gauge(
     'Age of the oldest record waiting for delivery to a member of the share group',
     ({ oldestWaitingMs }) => oldestWaitingMs / 1_000,
   ),
-  klamm_share_deliveries_total: perPartition(
-    'counter',
+  klamm_share_deliveries_total: perPartition.counter(
     'Records delivered to members of a share group, including redeliveries',
     ({ events }) => events.delivered,
   ),
-  klamm_share_failed_deliveries_total: perPartitionBy(
+  klamm_share_failed_deliveries_total: perPartition.counterBy(
     'reason',
-    'counter',
     'Deliveries that did not end with the record being accepted',
     ({ events: { released, rejected, expired, disconnected } }) => {
       return { released, rejected, expired, disconnected }
     },
   ),
-  klamm_share_finished_records_total: perPartitionBy(
+  klamm_share_finished_records_total: perPartition.counterBy(
     'result',
-    'counter',
     'Records that a share group has finished processing, by result',
     ({ events: { accepted, deadLettered, rescheduled, discarded, deleted } }) => {
       return { accepted, dead_lettered: deadLettered, rescheduled, discarded, deleted }
     },
   ),
-  klamm_share_incomplete_dead_letters_total: perPartition(
-    'counter',
+  klamm_share_incomplete_dead_letters_total: perPartition.counter(
     'Dead-letter records that omit the original value because it was too large or unreadable',
     ({ events }) => events.incompleteDeadLetters,
   ),

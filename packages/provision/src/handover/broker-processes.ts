@@ -3,6 +3,7 @@
 // object without stopping the brokers. The new supervisor then restarts the brokers one at a time
 // with the new version.
 
+import { messageOf } from '@klamm/base/env'
 import type { Launcher, NodeEvents, NodeHandle } from '@klamm/cluster/internal/launch/launcher'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 import type { Channel, FromNew, FromOld } from './handover-protocol.ts'
@@ -112,11 +113,7 @@ export class BrokerProcesses implements ProcessStarter {
         wish === 'launch' ? await this.#launchAgain(kept) : await kept.node[wish](argument as never)
       successor.send({ kind: 'answer', id, value })
     } catch (error) {
-      successor.send({
-        kind: 'answer',
-        id,
-        error: error instanceof Error ? error.message : `${error}`,
-      })
+      successor.send({ kind: 'answer', id, error: messageOf(error) })
     }
   }
 

@@ -4,7 +4,7 @@
 import { type StdioOptions, spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, messageOf } from '@klamm/base/env'
 import { launchOptions } from '@klamm/base/node'
 import { checkSpec } from '@klamm/cluster/internal/spec'
 import { startSpec } from '../plan/settings.ts'
@@ -86,7 +86,7 @@ export async function receiveHandover(directory: string): Promise<Handover | und
     if (spec !== undefined) checkSpec(startSpec(checkStored(spec), directory))
     old.send({ kind: 'ready' })
   } catch (error) {
-    old.send({ kind: 'ready', error: error instanceof Error ? error.message : String(error) })
+    old.send({ kind: 'ready', error: messageOf(error) })
   }
   const given = await old.next()
   return given?.kind === 'heritage' ? { old, heritage: given.heritage } : undefined

@@ -1,6 +1,6 @@
 // Reads the actual state of a running cluster, which the planner compares with the desired state.
 
-import { type Admin, KafkaError } from '@klamm/client'
+import { type Admin, type ConfigEntry, KafkaError } from '@klamm/client'
 import type { FullAcl, ObservedCluster } from './plan-steps.ts'
 import { textOfAcl } from './plan-steps.ts'
 
@@ -87,12 +87,7 @@ async function topicsOf(admin: Admin) {
   const resources = described.map(({ name }) => ({ type: 'topic', name }) as const)
   const configs = resources.length === 0 ? [] : await admin.describeConfigs({ resources })
   const found = described.map((topic, i) => {
-    const entries = [...(configs[i]?.configs.values() ?? [])]
-    const own = entries.filter(({ source }) => source === 'topic')
-    return {
-      ...topic,
-      config: Object.fromEntries(own.map(({ name, value = '' }) => [name, value])),
-    }
+    return { ...topic, config: valuesFrom('topic', configs[i]?.configs) }
   })
   return { found, replicas }
 }
@@ -100,8 +95,10 @@ async function topicsOf(admin: Admin) {
 /** The dynamic cluster-wide broker configs. */
 export async function liveConfigs(admin: Admin): Promise<Readonly<Record<string, string>>> {
   const [found] = await admin.describeConfigs({ resources: [allBrokers] })
-  const set = [...(found?.configs.values() ?? [])].filter(({ source }) => {
-    return source === 'dynamic-default-broker'
-  })
-  return Object.fromEntries(set.map(({ name, value = '' }) => [name, value]))
+  return valuesFrom('dynamic-default-broker', found?.configs)
+}
+
+function valuesFrom(source: ConfigEntry['source'], configs?: ReadonlyMap<string, ConfigEntry>) {
+  const own = [...(configs?.values() ?? [])].filter(each => each.source === source)
+  return Object.fromEntries(own.map(({ name, value = '' }) => [name, value]))
 }

@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { rm } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { json } from 'node:stream/consumers'
-import { ConfigError, type Logger } from '@klamm/base/env'
+import { ConfigError, type Logger, messageOf } from '@klamm/base/env'
 import type { BrokerProcesses } from '../handover/broker-processes.ts'
 import type { SupervisorProgram } from '../handover/next-supervisor.ts'
 import type { ProvisionSpec } from '../spec-schema.ts'
@@ -110,7 +110,7 @@ async function respond(
     // is both returned and logged.
     status = error instanceof ConfigError ? 422 : 500
     if (status === 500) log.error('provisioning request failed', { error })
-    body = { error: error instanceof Error ? error.message : String(error) }
+    body = { error: messageOf(error) }
   }
   response.writeHead(status, { 'content-type': 'application/json', connection: 'close' })
   response.end(JSON.stringify(body))

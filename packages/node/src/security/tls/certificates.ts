@@ -2,7 +2,7 @@
 // their files change, so that a certificate is renewed without a restart.
 
 import type { X509Certificate } from 'node:crypto'
-import { ConfigError, type Logger, type Timer } from '@klamm/base/env'
+import { ConfigError, type Logger, messageOf, type Timer } from '@klamm/base/env'
 import {
   nodeClock,
   nodeModule,
@@ -63,7 +63,7 @@ export function tlsSourceOf(
       open.trust(parsed(options.ca))
       return options
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       throw new ConfigError(`cannot set up TLS for listener ${listener}: ${reason}`, {
         cause: error,
       })
