@@ -18,10 +18,9 @@ export interface StepStart {
   /** The steps around `outer`, if any, innermost first. */
   readonly around?: readonly string[] | undefined
   /**
-   * The classes that an earlier error did not match despite their names. An entry joins with dots:
-   * the failure's `order`, the index among the error and its causes, the index of the name among
-   * its classes, the hash of the tested class, and its index among the tested ones with that hash.
-   * The store does not read them.
+   * Notes for the races of a retry, which the store does not read: after a failure, the steps that
+   * had no row at the end `after`, and `klamm.caughtUp` if the run has called all movable steps.
+   * Earlier releases refuse a new field, and use this one only for errors in unmarked jobs.
    */
   readonly namesakes?: readonly string[] | undefined
   /** Sets `ClaimedJob.replay`, and is not stored with the step. */

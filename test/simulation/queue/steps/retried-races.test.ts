@@ -112,7 +112,7 @@ test('the steps of a catch keep no job from completing after its retry', () =>
     expect(seen).toEqual(['report', 'mail', 'release', 'ship'])
   }))
 
-test('a replay keeps a late winner although its rival would lead to the same steps', () =>
+test.for([10_000, 70_000])('a replay after the retry keeps a winner that is %i ms late', lateMs =>
   withBuilds({}, async ({ deploy, add, job, clock, rest }) => {
     let [calls, hasRetried] = [0, false]
     await deploy(async step => {
@@ -120,7 +120,7 @@ test('a replay keeps a late winner although its rival would lead to the same ste
       const work = () => ++calls > 1 || Promise.reject(new Error('down'))
       const flaky = step.run('flaky', work).catch(error => (failure = error))
       const tools = { step } as Tools
-      const late = flaky.then(() => clock.sleep(hasRetried ? 10_000 : 0))
+      const late = flaky.then(() => clock.sleep(hasRetried ? lateMs : 0))
       const winner = await Promise.race([late.then(() => packed(tools)), expired(tools)])
       await step.sleep('settle', 5_000)
       if (failure !== undefined) throw failure
@@ -129,8 +129,54 @@ test('a replay keeps a late winner although its rival would lead to the same ste
       return winner
     })
     await add()
-    for (let i = 0; i < 3; i++) await rest()
+    for (let i = 0; i < 12; i++) await rest()
     expect(await job()).toMatchObject({ state: 'completed', result: 'ship' })
+  }),
+)
+
+test.for([
+  ['alone', 0],
+  ['beside another branch', 2_000],
+] as const)('a late winner beats a rival that the failed attempt has not stored, %s', ([, ms]) =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
+    let calls = 0
+    await deploy(async step => {
+      const pay = async (): Promise<void> => {
+        try {
+          await step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
+        } finally {
+          const late = clock.sleep(calls > 1 ? 10_000 : 0).then(() => packed({ step } as Tools))
+          // Its first call outlasts the attempt.
+          const rival = step.run('cancel?', () => clock.sleep(calls > 1 ? 0 : 100_000))
+          await act(step, await Promise.race([late, rival.then(() => 'cancel')]))
+        }
+      }
+      await Promise.all([pay(), ms > 0 && step.sleep('other', ms)])
+    })
+    await add()
+    for (let i = 0; i < 5; i++) await rest()
+    expect(await job()).toMatchObject({ state: 'completed' })
+    expect([calls, ...seen]).toEqual([2, 'ship'])
+  }),
+)
+
+test('a retry waits only a second for a catch whose steps have had no rival', () =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      try {
+        await step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
+      } catch (error) {
+        for (const name of ['report', 'mail']) await act(step, name)
+        throw error
+      } finally {
+        const logged = act(step, 'log').then(() => act(step, 'flush'))
+        await Promise.all([step.run('release', () => clock.sleep(500)), logged])
+      }
+    })
+    await add()
+    expect(await job()).toMatchObject({ state: 'completed' })
+    expect(seen).toEqual(['report', 'mail', 'log', 'flush'])
   }))
 
 test('a deadline ends a loop that a retry has reached in place of a catch', () =>

@@ -477,7 +477,7 @@ export class HandlerSteps implements Run {
     if (outer === undefined) {
       const { position, retries } = this.machine.replay
       const gapMs = Math.max(Math.floor(this.turns.gapMs), retries?.minGapMs ?? 0) || undefined
-      Object.assign(request, { after: position, gapMs })
+      Object.assign(request, { after: position, gapMs, namesakes: this.machine.notes })
       return
     }
     // A replay skips the function of the outer step, so it must not expect the inner one.

@@ -8,6 +8,8 @@ import { followersOf, followersOfFailures } from './renamed-steps.ts'
 const never = Number.POSITIVE_INFINITY
 /** How long an end waits for a step that may have beaten it, or may belong to a `catch`. */
 const winnerMs = 30_000
+/** See `StepStart.namesakes`. */
+export const caughtUp = 'klamm.caughtUp'
 
 export class RetryOrder {
   readonly #steps: readonly JobStep[]
@@ -29,6 +31,8 @@ export class RetryOrder {
   /** The run has waited in vain for a step that may have won a race. */
   #hasWaited = false
   #minGapMs = 0
+  /** No end has come before a step that it waits for. */
+  #isInOrder = true
 
   constructor(steps: readonly JobStep[], isRemoved: ((name: string) => boolean) | undefined) {
     const kept = steps.filter(({ name }) => !isRemoved?.(name))
@@ -61,6 +65,11 @@ export class RetryOrder {
   /** The least `gapMs` of a new step. It spares later replays a wait that has been in vain. */
   get minGapMs(): number {
     return this.#minGapMs
+  }
+
+  /** Whether the handler has called every movable step in its place, so none is in a `catch`. */
+  get isCaughtUp(): boolean {
+    return this.#hasPlaces && this.#isInOrder && this.#movable.length === 0
   }
 
   isRetried(name: string): boolean {
@@ -123,17 +132,18 @@ export class RetryOrder {
   ): T | undefined {
     const holder = this.#retried.length === 0 ? this.holderOf(first) : undefined
     if (holder === undefined || !this.#mayHaveLostTo(holder, first)) return undefined
-    return ready.findLast(
-      ([end]) => ((this.#rowOf(end) ?? end).after ?? 0) >= (first.order ?? never),
-    )
+    const isLater = (end: JobStep) =>
+      ((this.#rowOf(end) ?? end).after ?? 0) >= (first.order ?? never)
+    return ready.findLast(([end]) => isLater(end) && !this.#hasGoneOn(holder, end))
   }
 
   /** Call when the handler gets the end. */
-  delivered({ name, order }: JobStep): void {
-    const retried = this.#called.get(name)
+  delivered(end: JobStep): void {
+    this.#isInOrder &&= this.holderOf(end) === undefined
+    const retried = this.#called.get(end.name)
     if (retried !== undefined) this.#stopWaiting(retried)
     this.#reaction = { hasNew: false }
-    this.#answers.set(order, this.#reaction)
+    this.#answers.set(end.order, this.#reaction)
   }
 
   /** Whether both were open at once, and the handler went on from `winner` without the other. */
@@ -142,10 +152,13 @@ export class RetryOrder {
   }
 
   /**
-   * Whether the uncalled step has surely won that race, because both followed the failure. A new
-   * call in the place of either shows that the handler has only taken another path.
+   * Whether the uncalled step has surely won that race: a run has caught up, or both followed
+   * the failure. A new call in the place of either shows that the handler has taken another path.
    */
   hasLostTo(winner: JobStep, end: JobStep): boolean {
+    const isProof = ({ namesakes, mayMove, after = 0 }: JobStep) =>
+      namesakes?.includes(caughtUp) && !mayMove && after >= (winner.after ?? never)
+    if (this.#steps.some(isProof)) return this.#hasGoneOn(winner, end)
     const followers = followersOfFailures(this.#steps)
     if (!followers.has(this.#rowOf(end) ?? end) || !followers.has(winner)) return false
     const reactions = [this.#reactions.get(end.name), this.#answers.get(winner.after)]
@@ -153,7 +166,11 @@ export class RetryOrder {
   }
 
   #hasGoneOn({ order: won = never, mayMove }: JobStep, end: JobStep): boolean {
-    if (!mayMove || (this.#rowOf(end)?.after ?? never) >= won) return false
+    if (!mayMove) return false
+    if ((this.#rowOf(end)?.after ?? never) >= won)
+      return this.#steps.some(
+        ({ after, namesakes }) => after === won && namesakes?.includes(end.name),
+      )
     return this.#steps.some(({ after = 0 }) => after >= won && after < (end.order ?? 0))
   }
 
@@ -174,6 +191,7 @@ export class RetryOrder {
   timedOut(holder: JobStep, end: JobStep): void {
     this.#minGapMs ||= this.waitForWinnerMs(holder, end) ?? 0
     this.#hasWaited ||= this.#hasGoneOn(holder, end)
+    this.#isInOrder = false
     this.#stopWaiting(holder)
   }
 
@@ -191,6 +209,7 @@ export class RetryOrder {
 
   /** A step's function needs an end that may be held back. */
   giveUp(): void {
+    this.#isInOrder = false
     this.#retried = []
     this.#movable = []
     this.#skipped = []

@@ -8,6 +8,7 @@ import { holdErrorLength, type StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
 import { type Branch, Patches, type PatchRules } from './patches.ts'
 import { besideFailures, followersOf } from './renamed-steps.ts'
+import { caughtUp } from './retry-order.ts'
 import { hasEnded, StepReplay } from './step-replay.ts'
 
 export interface Call {
@@ -74,6 +75,8 @@ function skipped({ name, kind }: Call): JobStep {
   return { name, kind, startedAt: 0, order: Number.MAX_SAFE_INTEGER }
 }
 
+const maxRivals = 8
+
 export class RunMachine<C extends Call> {
   readonly replay: StepReplay<C>
   #phase: Phase = 'running'
@@ -114,6 +117,8 @@ export class RunMachine<C extends Call> {
    * no other step, and the next one does without the search.
    */
   #isProbe = false
+  /** After a failure: the calls without a row when the handler got the end at its position. */
+  #rivals: string[] = []
 
   constructor(settings: RunSettings) {
     const { steps, isRemoved, undo } = settings
@@ -175,6 +180,12 @@ export class RunMachine<C extends Call> {
 
   get waiting(): ReadonlySet<C> {
     return this.#waiting
+  }
+
+  /** What a step that begins now stores as `namesakes`. */
+  get notes(): readonly string[] | undefined {
+    const notes = this.replay.retries?.isCaughtUp ? [...this.#rivals, caughtUp] : this.#rivals
+    return notes.length > 0 ? notes : undefined
   }
 
   get missingUndo(): string | undefined {
@@ -486,6 +497,10 @@ export class RunMachine<C extends Call> {
     const { replay } = this
     const isHeld = (this.#leading?.size && replay.missing) || this.#hasProbed
     const placed = isHeld ? undefined : replay.take()
+    if (this.#otherNames !== undefined && placed?.[0].order === replay.position) {
+      const running = this.#open.values().filter(call => !call.isInner && !this.#waiting.has(call))
+      this.#rivals = Array.from(running.take(maxRivals), ({ name }) => name)
+    }
     const next = placed ?? replay.takeInserted()
     if (next !== undefined) this.#leading?.delete(next[1])
     return next
