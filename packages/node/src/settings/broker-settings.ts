@@ -10,16 +10,14 @@ import { checkedConfig } from '../config/config-names.ts'
 import { authenticates, checkedListeners } from '../config/listeners.ts'
 import type { PlatformMarks } from '../config/platform-marks.ts'
 import { defaultRegistryPort, planRegistry, type RegistryPlan } from '../config/registry-option.ts'
-import { validationError } from '../config/yaml/validation-error.ts'
 import type { Durability } from '../run/node-options.ts'
 import {
   type BrokerValues,
-  brokerFileSchema,
   brokerSchema,
   fixedBrokerSchema,
   type TcpAddress,
 } from './broker-schema.ts'
-import { type BrokerSources, labelOf, startValues } from './broker-sources.ts'
+import { type BrokerSources, startValues, validated } from './broker-sources.ts'
 import { fixedAddresses, joinAddresses, type PeerAddresses } from './peer-addresses.ts'
 
 type PeerValues = NonNullable<BrokerValues['peers']>
@@ -88,13 +86,7 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
   checkOptions('brokerSettings', sources)
   const values = startValues(sources)
   const schema = hasFixedIds(values, sources) ? fixedBrokerSchema() : brokerSchema
-  // Zod's JIT compilation does not pay off for a single parse.
-  const parsed = schema.safeParse(values, { jitless: true })
-  if (!parsed.success) {
-    const label = (path: readonly PropertyKey[]) => labelOf(path, sources)
-    throw validationError(parsed.error.issues, values, brokerFileSchema(), label)
-  }
-  const { data } = parsed
+  const data = validated(schema, values, sources)
   const config = checkedConfig(data.config)
   const listeners = listenersOf(config, data)
   const { id: brokerId, cluster: clusterId, join = [] } = data

@@ -1,12 +1,15 @@
 // Merges the sources of a broker's settings key by key, and expands the short forms of `id`,
-// `voters`, `join`, `data`, `backup` and `schemaRegistry`. The result is not yet validated.
+// `voters`, `join`, `data`, `backup` and `schemaRegistry`. `validated` checks the result.
 
 import { hostname } from 'node:os'
 import { ConfigError } from '@klamm/base/env'
 import { excerpt } from '@klamm/broker/config'
+import type { z } from 'zod'
 import { withBackupUrl } from '../config/backup-option.ts'
 import { marksFor } from '../config/platform-marks.ts'
+import { validationError } from '../config/yaml/validation-error.ts'
 import { type BrokerEnvironment, variableOf } from './broker-environment.ts'
+import { brokerFileSchema } from './broker-schema.ts'
 
 /** The sources of a broker's settings. Later properties override earlier ones. */
 export interface BrokerSources {
@@ -55,12 +58,21 @@ function listOf(value: unknown): unknown {
   return typeof value === 'string' ? value.split(/[,\s]+/).filter(each => each !== '') : value
 }
 
+/** Parses values that were merged from `sources`, or throws a `ConfigError`. */
+export function validated<T>(schema: z.ZodType<T>, values: Values, sources: BrokerSources): T {
+  // Zod's JIT compilation does not pay off for a single parse.
+  const parsed = schema.safeParse(values, { jitless: true })
+  if (parsed.success) return parsed.data
+  const label = (path: readonly PropertyKey[]) => labelOf(path, sources)
+  throw validationError(parsed.error.issues, values, brokerFileSchema(), label)
+}
+
 /**
  * Returns the environment variable to mention in an error message about a setting: the variable
  * that set it or, if the setting is missing and there is no config file, the variable that could
  * set it. Returns undefined otherwise.
  */
-export function labelOf(path: readonly PropertyKey[], sources: BrokerSources): string | undefined {
+function labelOf(path: readonly PropertyKey[], sources: BrokerSources): string | undefined {
   const { file, environment, options } = sources
   if (environment === undefined || valueAt(options, path) !== undefined) return undefined
   const keys = path.map(String)

@@ -2,10 +2,9 @@
 
 import { ConfigError } from '@klamm/base/env'
 import { isLoopback, type LogLevel } from '@klamm/base/node'
-import { validationError } from '../config/yaml/validation-error.ts'
-import { brokerFileSchema, brokerSchema, type TcpAddress } from './broker-schema.ts'
+import { brokerSchema, type TcpAddress } from './broker-schema.ts'
 import { checkMetricsAccess, credentialsOf, type PeerCredentials } from './broker-settings.ts'
-import { type BrokerSources, labelOf, startValues } from './broker-sources.ts'
+import { type BrokerSources, startValues, validated } from './broker-sources.ts'
 
 export interface DisklessSettings {
   readonly join: readonly TcpAddress[]
@@ -26,12 +25,7 @@ const used =
 export function disklessSettings(sources: BrokerSources): DisklessSettings | undefined {
   const values = startValues(sources)
   if (values.join === undefined || values.dataDirectory !== undefined) return undefined
-  const parsed = brokerSchema.partial({ dataDirectory: true }).safeParse(values, { jitless: true })
-  if (!parsed.success) {
-    const label = (path: readonly PropertyKey[]) => labelOf(path, sources)
-    throw validationError(parsed.error.issues, values, brokerFileSchema(), label)
-  }
-  const { data } = parsed
+  const data = validated(brokerSchema.partial({ dataDirectory: true }), values, sources)
   const { join = [], logLevel, metrics, metricsToken } = data
   const peers = credentialsOf(data.peers ?? {})
   const isLocal = join.every(({ host }) => isLoopback(host))

@@ -2,11 +2,10 @@
 
 import { isWildcard, localHostOf } from '@klamm/base/node'
 import { readYaml } from '../config/yaml/read-yaml.ts'
-import { validationError } from '../config/yaml/validation-error.ts'
 import { readEnvironment, type Variables } from './broker-environment.ts'
 import { brokerFileSchema, brokerSchema, type TcpAddress } from './broker-schema.ts'
 import { credentialsOf, type PeerCredentials } from './broker-settings.ts'
-import { combineSources, labelOf } from './broker-sources.ts'
+import { combineSources, validated } from './broker-sources.ts'
 
 export interface PeerAccess extends PeerCredentials {
   /** The broker on this host, and the others that the settings name. */
@@ -36,14 +35,8 @@ export function readPeerAccess({ file, variables, warn, secret }: PeerAccessSour
     ...(inFile && { file: { ...inFile, id: undefined } }),
   }
   const { peers, join, voters } = combineSources(sources)
-  const values = { peers, join, voters }
   const schema = brokerSchema.pick({ peers: true, join: true, voters: true })
-  const parsed = schema.safeParse(values, { jitless: true })
-  if (!parsed.success) {
-    const label = (path: readonly PropertyKey[]) => labelOf(path, sources)
-    throw validationError(parsed.error.issues, values, brokerFileSchema(), label)
-  }
-  const { peers: given = {}, ...others } = parsed.data
+  const { peers: given = {}, ...others } = validated(schema, { peers, join, voters }, sources)
   const named = [...(others.join ?? []), ...Object.values(others.voters ?? {})]
   const own = given.listen ?? given.advertise
   const local = own && isWildcard(own.host) ? { ...own, host: localHostOf(own.host) } : own
