@@ -4,6 +4,7 @@
 
 import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
+import { jsonIn } from '@klamm/base/node'
 import type { TopicArgument, TopicRequestName, TopicValue } from '@klamm/provision'
 import { z } from 'zod'
 import { ApiError, badRequest, notFound } from '../errors.ts'
@@ -22,7 +23,7 @@ const partitionCount = z.int32().min(1)
 const configValues = z.record(z.string().max(249), z.union([z.string(), z.number(), z.boolean()]))
 
 const configs = z.string().transform((base64, context) => {
-  const values = configValues.safeParse(parseBase64Json(base64)).data
+  const values = configValues.safeParse(jsonIn(Buffer.from(base64, 'base64').toString())).data
   if (values === undefined) {
     context.addIssue({
       code: 'custom',
@@ -151,14 +152,5 @@ function viewOf(call: RequestContext, { topic, partitions }: TopicValue<'describ
     ...identityOf(call, topic),
     partitionCount: partitions.length,
     replicationFactor: partitions[0]?.replicas.length,
-  }
-}
-
-/** Parses base64-encoded JSON. Returns undefined if the decoded text is not valid JSON. */
-function parseBase64Json(base64: string): unknown {
-  try {
-    return JSON.parse(Buffer.from(base64, 'base64').toString())
-  } catch {
-    return undefined
   }
 }

@@ -5,6 +5,7 @@ import { Buffer } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
 import type { HttpBindings } from '@hono/node-server'
 import type { Clock } from '@klamm/base/env'
+import { jsonIn } from '@klamm/base/node'
 import type { AccessKeys } from '@klamm/node/iam'
 import { type Context, Hono } from 'hono'
 import { autoScalingHandlers } from '../api/auto-scaling.ts'
@@ -155,12 +156,8 @@ async function readBody(incoming: IncomingMessage): Promise<Buffer> {
 
 function jsonOf(body: Buffer): object {
   if (body.length === 0) return {}
-  let value: unknown
-  try {
-    value = JSON.parse(body.toString())
-  } catch {
-    throw badRequest('the request body must be valid JSON')
-  }
+  const value = jsonIn(body.toString())
+  if (value === undefined) throw badRequest('the request body must be valid JSON')
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value
   throw badRequest('the request body must be a JSON object')
 }

@@ -3,6 +3,7 @@
 // the request as JSON, and OAUTHBEARER encodes it as a URL.
 
 import { Buffer } from 'node:buffer'
+import { jsonIn } from '@klamm/base/node'
 import { algorithm, maxLifetimeMs, signatureOf } from './sigv4.ts'
 
 export interface ConnectRequest {
@@ -81,17 +82,12 @@ export function iamMessageOf({ host, query }: ConnectRequest): string {
 
 /** Undefined if the message is malformed or has another version. */
 export function readIamMessage(message: string): ConnectRequest | undefined {
-  let fields: Readonly<Record<string, unknown>> | null
-  try {
-    fields = JSON.parse(message)
-  } catch {
-    return undefined
-  }
-  const { version, host } = fields ?? {}
+  const fields: Readonly<Record<string, unknown>> = Object(jsonIn(message))
+  const { version, host } = fields
   if (version !== messageVersion || typeof host !== 'string') return undefined
   const query = new URLSearchParams()
   for (const name of parameters) {
-    const value = fields?.[name.toLowerCase()]
+    const value = fields[name.toLowerCase()]
     const text = typeof value === 'string' || typeof value === 'number' ? `${value}` : ''
     if (text !== '') query.set(name, text)
   }
