@@ -124,6 +124,7 @@ function handlerOf(serve: Serve) {
 
 export const alterJobs = handler({
   schema: AlterJobs,
+  borrowsBytes: true,
   pacesItself: true,
   versions: [0, 1],
   refuse,
@@ -195,6 +196,7 @@ export const alterJobs = handler({
 
 export const claimJobs = handler({
   schema: ClaimJobs,
+  borrowsBytes: true,
   versions: [0, 1],
   refuse,
   handle: handlerOf(async (needs, { access, signal, apiVersion, owner }, request, data) => {

@@ -36,6 +36,7 @@ type MutablePartitionResponse = { -readonly [K in keyof PartitionResponse]: Part
 export const produce: Handler<Needs, typeof Produce> = handler({
   schema: Produce,
   versions: [3, 13],
+  borrowsBytes: true,
   async handle(needs: Needs, context, request) {
     const { clock, partitions, metadata, recordWork, produceQueue } = needs
     const { acks } = request

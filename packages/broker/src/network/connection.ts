@@ -14,9 +14,7 @@ import {
   tlsMismatchAlert,
 } from '@klamm/base/env'
 import {
-  AlterJobs,
   AlterUserScramCredentials,
-  ClaimJobs,
   DecodeError,
   FrameReader,
   Produce,
@@ -41,9 +39,6 @@ import type { RequestTurns } from './request-turns.ts'
 import type { ResponseMemory } from './response-memory.ts'
 import { ResponseQueue } from './response-queue.ts'
 
-/** Other requests leave parts of their frames in the broker's state, and are rarely large. */
-const borrowedKeys: readonly number[] = [Produce.key, AlterJobs.key, ClaimJobs.key]
-
 /** Their responses hold nobody's data, so a login that is revoked meanwhile still gets them. */
 const outcomeKeys: readonly number[] = [
   Produce,
@@ -62,8 +57,8 @@ export function apiKeyOf(frame: Uint8Array): number {
 export type ResponseChunks = readonly Uint8Array[] | undefined
 
 /**
- * Handles one request frame. If the promise rejects, the connection is closed. The frames of
- * `borrowedKeys` are only borrowed. The response may have bytes that `owner` has retained.
+ * Handles one request frame. If the promise rejects, the connection is closed. The frame is only
+ * borrowed. The response may have bytes that `owner` has retained.
  */
 export type Answer = (
   connection: Connection,
@@ -439,7 +434,6 @@ export class Connection {
     this.#requestsInFlight += 1
     this.#newestRequest = times
     this.#requestBytesInFlight += frame.byteLength
-    if (isToken || !borrowedKeys.includes(apiKeyOf(frame))) keep(frame)
     const owner = new BufferOwner()
     const answered = answer(this, frame, owner)
     meter.returned(times)

@@ -115,20 +115,17 @@ export class Dispatch<Services> {
 
   /** See `Answer`. */
   answer(connection: Connection, frame: Uint8Array, owner?: BufferOwner): Promise<ResponseChunks> {
-    if (connection.listener === 'peer' && apiKeyOf(frame) === raftMessageKey) {
-      this.#options.onPeerMessage(frame)
+    const key = apiKeyOf(frame)
+    const isToken = connection.sasl?.expectsRawToken === true
+    if (isToken || this.#byKey.get(key)?.borrowsBytes !== true) keep(frame)
+    if (connection.listener === 'peer' && key >= raftMessageKey && key <= pingKey) {
+      if (key === raftMessageKey) this.#options.onPeerMessage(frame)
+      else if (key === pushProgressKey) this.#options.onPushProgress?.(connection, frame)
+      else this.#options.onPing?.(frame)
       return Promise.resolve(undefined)
     }
-    if (connection.listener === 'peer' && apiKeyOf(frame) === pushProgressKey) {
-      this.#options.onPushProgress?.(connection, frame)
-      return Promise.resolve(undefined)
-    }
-    if (connection.listener === 'peer' && apiKeyOf(frame) === pingKey) {
-      this.#options.onPing?.(frame)
-      return Promise.resolve(undefined)
-    }
-    if (connection.sasl?.expectsRawToken === true) return handleRawSaslToken(connection, frame)
-    if (connection.sasl?.allows(apiKeyOf(frame)) === false) {
+    if (isToken) return handleRawSaslToken(connection, frame)
+    if (connection.sasl?.allows(key) === false) {
       return Promise.reject(new CloseConnection('request received before SASL authentication'))
     }
     const { interception } = this.#options

@@ -86,6 +86,8 @@ export interface Handler<Needs, S extends ServedSchema = ServedSchema> {
   readonly readsMetadata: boolean
   /** If true, some requests are background work. The handler reports the others to the pacer. */
   readonly pacesItself?: boolean
+  /** If true, the request's buffer returns to the pool afterwards. Otherwise it may be stored. */
+  readonly borrowsBytes?: boolean
   handle(
     needs: Needs,
     context: RequestContext,
