@@ -35,7 +35,7 @@ test('while another topic of the queue is forwarded to a store on the same broke
   await site.settle(site.admin.createTopics({ topics }))
   await site.runFor(1_000)
   cutOff(site, brokerId)
-  site.leader('q.job-events')!.consumerWatch!.sawConsumer()
+  site.leader('q.job-events')!.hooks.onConsumer!()
   await site.runFor(100)
   expect(await msToStop(site, brokerId)).toBeLessThan(5_000)
 })

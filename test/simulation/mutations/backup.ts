@@ -151,13 +151,13 @@ export const backupMutations: readonly Mutation[] = [
       together(
         getter(PinnedLog.prototype, 'released', () => {
           return async function () {
-            this.partition.pin = undefined
+            this.partition.hooks.pin = undefined
           }
         }),
         method(PinnedLog.prototype, 'check', original => {
           return function (offset) {
-            const { log, pin } = this.partition
-            if (pin === this || log.logStartOffset > offset) original.call(this, offset)
+            const { log, hooks } = this.partition
+            if (hooks.pin === this || log.logStartOffset > offset) original.call(this, offset)
           }
         }),
       ),

@@ -15,7 +15,7 @@ import { ScheduleReplica } from '../../../packages/broker/src/schedule/schedule-
 
 /** Describes a difference. Undefined if there is none, or if the index is not at the log end. */
 export function indexProblem(partition: Partition): string | undefined {
-  const { schedule } = partition
+  const { schedule } = partition.hooks
   if (!(schedule instanceof ScheduleReplica) || !schedule.indexer.isCurrent) return undefined
   const { index } = schedule.indexer
   const { latest, undecided } = replay(partition)

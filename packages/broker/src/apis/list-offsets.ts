@@ -118,7 +118,7 @@ function uploaded(partition: Partition, isNext: boolean): Found | Promise<Found>
     if (isNext) return at(partition, Math.max(end, startOffset), -1)
     return at(partition, end > startOffset ? end - 1 : -1, -1)
   }
-  return partition.remote?.uploadedEnd().then(found, failedWith) ?? at(partition, -1, -1)
+  return partition.hooks.remote?.uploadedEnd().then(found, failedWith) ?? at(partition, -1, -1)
 }
 
 /** Finds the exact record, not just its batch. */

@@ -14,6 +14,7 @@ import {
 } from '@klamm/protocol'
 import { decompressionCredit } from '../limits.ts'
 import { isInternalTopic } from '../metadata/index.ts'
+import type { PartitionHooks } from '../partition/hooks.ts'
 import type { Located } from '../partition/lookup.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { AppendOutcome, ProduceTransaction } from '../produce/append.ts'
@@ -26,8 +27,7 @@ import type { BrokerServices } from './services.ts'
 type Needs = Pick<
   BrokerServices,
   'clock' | 'partitions' | 'metadata' | 'recordWork' | 'produceQueue'
-> &
-  Partial<Pick<BrokerServices, 'jobStores'>>
+>
 type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number]
 
 /** One partition's part of the response, while it is being built. */
@@ -55,7 +55,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
       budget: recordWork.budget(context.connectionId, credit),
     } as const
     const queued: Promise<void>[] = []
-    const stores: Partition[] = []
+    const hooked: PartitionHooks[] = []
     const responses = request.topicData.map(({ name, topicId, partitionData }) => ({
       name,
       topicId,
@@ -67,15 +67,16 @@ export const produce: Handler<Needs, typeof Produce> = handler({
           // Clients must not write to internal topics: a record that the coordinator cannot parse
           // would stop every broker that becomes leader of the partition.
           fail(draft, 'INVALID_TOPIC_EXCEPTION', 'clients cannot produce to an internal topic')
-        } else if (located.partition?.config.isSchemaStore === true) {
-          fail(draft, 'INVALID_TOPIC_EXCEPTION', 'only the schema registry writes to this topic')
+        } else if (located.partition?.config.produceRefusal !== undefined) {
+          fail(draft, 'INVALID_TOPIC_EXCEPTION', located.partition.config.produceRefusal)
         } else if (!isFirst(apiVersion >= 13 ? topicId : name, index)) {
           fail(draft, 'INVALID_REQUEST', 'duplicate partition in request')
         } else if (located.partition === undefined) fail(draft, located.error, undefined)
         else if (chunk === undefined) fail(draft, 'INVALID_RECORD', 'records must not be empty')
         else {
           const { partition } = located
-          if (partition.config.isJobStore && context.listener === 'client') stores.push(partition)
+          if (partition.hooks.afterProduce && context.listener === 'client')
+            hooked.push(partition.hooks)
           const waiting = produceQueue.append(partition, chunk, options, outcome => {
             respondWhenStored(partition, outcome, acks, draft, pending)
           })
@@ -88,7 +89,8 @@ export const produce: Handler<Needs, typeof Produce> = handler({
     if (queued.length > 0) await Promise.all(queued)
     await pending.settled(clock, request.timeoutMs, context.signal)
     if (acks === 0) return withoutResponse(responses)
-    if (stores.length > 0 && options.transaction === undefined) await whenAdmitted(needs, stores)
+    if (hooked.length > 0 && options.transaction === undefined)
+      await Promise.all(hooked.map(hooks => hooks.afterProduce?.()))
     // Add the current leader to each NOT_LEADER_OR_FOLLOWER error (KIP-951). Look the leader up
     // only now, because it may have changed while we waited for replication.
     for (const { name, topicId, partitionResponses } of responses) {
@@ -107,11 +109,6 @@ export const produce: Handler<Needs, typeof Produce> = handler({
   },
   refuse: refusal,
 })
-
-function whenAdmitted({ jobStores }: Needs, stores: readonly Partition[]): Promise<unknown> {
-  const leading = stores.map(partition => jobStores?.replicaOf(partition)?.leading)
-  return Promise.all(leading.map(each => each?.arrivals.whenAdmitted('anywhere')))
-}
 
 function transactionOf(
   transactionalId: string | null,
@@ -138,7 +135,7 @@ function respondWhenStored(
     return
   }
   const { baseOffset, endOffset, logAppendTimeMs } = outcome
-  const dropped = partition.schedule?.droppedFrom(baseOffset)
+  const dropped = partition.hooks.schedule?.droppedFrom(baseOffset)
   const settle = (error: ErrorName): void => {
     draft.errorCode = errorCodes[error]
     if (error !== 'NONE') return

@@ -37,7 +37,7 @@ export class PinnedLog implements LogPin {
     this.#options = options
     this.#truncationCount = truncationCount
     this.#rewriteCount = rewriteCount + (rewriteCount % 2)
-    partition.pin = this
+    partition.hooks.pin = this
   }
 
   get localStartOffset(): number {
@@ -66,8 +66,8 @@ export class PinnedLog implements LogPin {
 
   release(): void {
     const { partition } = this
-    if (partition.pin !== this) return
-    partition.pin = undefined
+    if (partition.hooks.pin !== this) return
+    partition.hooks.pin = undefined
     this.#waiting?.resolve()
     const { leader } = partition
     if (leader?.leaderEpoch !== this.cut.leaderEpoch) return

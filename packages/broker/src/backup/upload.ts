@@ -60,7 +60,7 @@ export async function upload(
   works.sort((a, b) => rank(a) - rank(b) || compareText(a.lifetime, b.lifetime))
   // The extents of a tier are never uploaded again, so they must not keep others alive.
   const separates = works.some(
-    ({ task, log }) => task.mergeFrom !== undefined || log.partition.remote,
+    ({ task, log }) => task.mergeFrom !== undefined || log.partition.hooks.remote,
   )
   let problem = lost[0] && lostTier(lost[0][1])
   const failed = (error: unknown): void => {

@@ -140,9 +140,9 @@ export class CompactionTask implements AsyncDisposable {
 
   async #plan(partition: Partition, signal: AbortSignal): Promise<Planned | undefined> {
     const { clock, partitions, settings } = this.#options
-    const { topicId, partitionIndex, log, schedule } = partition
+    const { topicId, partitionIndex, log, hooks } = partition
     const { logStartOffset, truncationCount } = log
-    const endOffset = schedule?.compactableEndOffset ?? Number.POSITIVE_INFINITY
+    const endOffset = hooks.schedule?.compactableEndOffset ?? Number.POSITIVE_INFINITY
     const steps = compactionPlan(
       {
         logStartOffset,
@@ -223,7 +223,8 @@ export class CompactionTask implements AsyncDisposable {
         },
       })
       // Otherwise a record from after a backup's cut could remove one from before it.
-      while (partition.pin !== undefined) await untilAborted(partition.pin.released, signal)
+      while (partition.hooks.pin !== undefined)
+        await untilAborted(partition.hooks.pin.released, signal)
       if (!isSame() || !(await replaceWithCleaned(partition, piece, cleaned))) return false
       for (const [i, info] of piece.infos.entries()) {
         trackRemainingBatches(withBatches, info, cleaned[i] ?? 'same')

@@ -119,6 +119,7 @@ test('topicConfig() parses config strings into typed values', () => {
     hasPrivateBatches: false,
     isRetentionDefault: true,
     isSchemaStore: false,
+    produceRefusal: undefined,
     isUpgradedQueue: false,
     isBullmqQueue: false,
     isDeleted: true,

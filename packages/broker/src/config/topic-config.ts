@@ -69,8 +69,9 @@ export interface TopicConfig {
   /** Whether the store's jobs were those of a share group before. */
   readonly isUpgradedQueue: boolean
   readonly isBullmqQueue: boolean
-  /** Whether only the schema registry writes to the topic. */
   readonly isSchemaStore: boolean
+  /** Set if Produce requests must not write to the topic: the reason that they are given. */
+  readonly produceRefusal: string | undefined
   /** Set if keys or values must start with a schema id. */
   readonly schemaIds: { readonly key: boolean; readonly value: boolean } | undefined
 }
@@ -92,6 +93,7 @@ export function topicConfig(
   const compression = text('compression.type')
   const compressionType = compressionTypes.find(type => type === compression) ?? 'producer'
   const isJobStore = isTrue(text('klamm.queue.store'))
+  const isSchemaStore = isTrue(text('klamm.schema.registry'))
   const isTiered = isTrue(text('remote.storage.enable'))
   const local = (unit: 'bytes' | 'ms'): number => {
     if (isTrue(text('remote.log.copy.disable'))) return -1
@@ -138,7 +140,8 @@ export function topicConfig(
     hasPrivateBatches: isJobStore,
     isUpgradedQueue: isTrue(text('klamm.queue.upgraded')),
     isBullmqQueue: isTrue(text('klamm.queue.bullmq')),
-    isSchemaStore: isTrue(text('klamm.schema.registry')),
+    isSchemaStore,
+    produceRefusal: isSchemaStore ? 'only the schema registry writes to this topic' : undefined,
     schemaIds: key || value ? { key, value } : undefined,
     scheduleTarget: nameOf(text('klamm.schedule.target')),
   }

@@ -215,10 +215,10 @@ export class ReadPass {
    */
   #readRemote(step: ReadRequest, located: Located, partition: Partition): FetchedData {
     const { fromOffset, maxBytes, atLeastOne } = step
-    const { remote, log } = partition
+    const { hooks, log } = partition
     const read =
-      remote &&
-      readRemote(remote, fromOffset, maxBytes, log.logStartOffset, atLeastOne, this.#owner)
+      hooks.remote &&
+      readRemote(hooks.remote, fromOffset, maxBytes, log.logStartOffset, atLeastOne, this.#owner)
     if (typeof read !== 'object') return emptyResult(located, 'KAFKA_STORAGE_ERROR')
     // The records may not be in memory for long, so the response does not wait for more.
     const taken = this.#take(step, partition, read, true)

@@ -71,7 +71,7 @@ export class TimestampLookup {
 
   /** Finds the first record whose timestamp is at least `timestamp`. */
   firstAtOrAfter(timestamp: number): Promise<TimestampedOffset | undefined> {
-    if (this.#partition.remote === undefined) return this.#firstLocal(timestamp)
+    if (this.#partition.hooks.remote === undefined) return this.#firstLocal(timestamp)
     return this.#inBothTiers(async () => {
       return (await this.#firstRemote(timestamp)) ?? (await this.#firstLocal(timestamp))
     })
@@ -82,7 +82,7 @@ export class TimestampLookup {
    * first record, with timestamp -1.
    */
   latest(): Promise<TimestampedOffset | undefined> {
-    if (this.#partition.remote === undefined) return this.#latestLocal()
+    if (this.#partition.hooks.remote === undefined) return this.#latestLocal()
     return this.#inBothTiers(async () => this.#latestRemote(await this.#latestLocal()))
   }
 
@@ -100,7 +100,8 @@ export class TimestampLookup {
   }
 
   async #firstRemote(timestamp: number): Promise<TimestampedOffset | undefined> {
-    const { remote, log, startOffset } = this.#partition
+    const { log, startOffset } = this.#partition
+    const { remote } = this.#partition.hooks
     for (let offset = startOffset; offset < log.logStartOffset; ) {
       const block = await remote?.blockByTime(timestamp, offset)
       if (block === undefined) break
@@ -115,7 +116,8 @@ export class TimestampLookup {
 
   /** Remote records come first, so they win over `local` also with the same timestamp. */
   async #latestRemote(local: TimestampedOffset | undefined) {
-    const { remote, log, startOffset } = this.#partition
+    const { log, startOffset } = this.#partition
+    const { remote } = this.#partition.hooks
     if (remote === undefined || startOffset >= log.logStartOffset) return local
     const bound = await remote.maxTimestamp(startOffset)
     if (bound < timestampOf(local)) return local
@@ -290,7 +292,7 @@ export class TimestampLookup {
   #cacheMaxTimestamp({ baseOffset, lastOffset }: BatchInfo, maxTimestamp: number): void {
     if (this.#leader === undefined || lastOffset >= this.#endOffset) return
     // The search has seen nothing of a batch that has just left the disk.
-    if (baseOffset < this.#partition.log.logStartOffset && this.#partition.remote) return
+    if (baseOffset < this.#partition.log.logStartOffset && this.#partition.hooks.remote) return
     const known = actualMaxTimestamps.get(this.#leader) ?? new Map<number, number>()
     actualMaxTimestamps.set(this.#leader, known)
     if (known.size < maxCorrectedTimestamps) known.set(baseOffset, maxTimestamp)

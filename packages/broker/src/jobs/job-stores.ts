@@ -138,7 +138,10 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   onReplica(partition: Partition, exists: boolean): void {
     if (this.#replicas.scope.signal.aborted) return
     this.forwarders.onReplica(partition, exists)
-    this.#replicas.set(partition, exists && partition.config.isJobStore)
+    const isStore = exists && partition.config.isJobStore
+    const admitted = () => this.replicaOf(partition)?.leading?.arrivals.whenAdmitted('anywhere')
+    partition.hooks.afterProduce = isStore ? admitted : undefined
+    this.#replicas.set(partition, isStore)
   }
 
   leadershipChanged(partition: Partition): void {

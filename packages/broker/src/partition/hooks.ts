@@ -3,6 +3,21 @@
 
 import type { BatchHeader, RecordError } from '@klamm/protocol'
 import type { ErrorName } from '@klamm/protocol/errors'
+import type { RemoteLog } from './remote-log.ts'
+
+/** A feature sets its hook while it applies to the replica. An ordinary topic has none. */
+export class PartitionHooks {
+  /** Set while the topic is a schedule topic, that is, one that stores scheduled jobs. */
+  schedule: ScheduleHooks | undefined
+  /** Set while a backup has yet to read the log of a cut. */
+  pin: LogPin | undefined
+  /** Set while this broker leads a partition of a tiered topic. */
+  remote: RemoteLog | undefined
+  /** Called when a consumer reads or waits. A queue's events are written only while one does. */
+  onConsumer: (() => void) | undefined
+  /** Delays the response to a client's stored write outside a transaction. It never rejects. */
+  afterProduce: (() => Promise<void> | undefined) | undefined
+}
 
 /** How a backup watches and delays the partitions that this broker leads. */
 export interface BackupHooks<Partition> {
@@ -17,12 +32,6 @@ export interface LogPin {
   /** True if the records before `offset` must stay for now. The pin then deletes them later. */
   defers(offset: number): boolean
   readonly released: Promise<void>
-}
-
-/** For a feature that writes to a partition only while a consumer reads it. */
-export interface ConsumerWatch {
-  /** Called when a consumer has read the partition, or waits for its records. */
-  sawConsumer(): void
 }
 
 export interface BatchRejection {

@@ -19,10 +19,9 @@ import { expectsConsumers, type ReadableLog } from './core/readable-log.ts'
 import { epochEndOnLeader } from './core/truncation.ts'
 import type { LogOffsets } from './core/watermarks.ts'
 import type { DeletedTopics } from './deleted-topics.ts'
-import type { BackupHooks, ConsumerWatch, LogPin, ScheduleHooks } from './hooks.ts'
+import { type BackupHooks, PartitionHooks } from './hooks.ts'
 import { IdleFetches } from './idle-fetches.ts'
 import { OffsetWaiters } from './offset-waiters.ts'
-import type { RemoteLog } from './remote-log.ts'
 import { logIdOf } from './replica-id.ts'
 
 export interface PartitionOptions {
@@ -71,14 +70,7 @@ export class Partition {
   readonly key: string
   readonly log: ReplicaLog
   readonly traffic: TopicTraffic
-  /** Set while the topic is a schedule topic, that is, one that stores scheduled jobs. */
-  schedule: ScheduleHooks | undefined
-  /** Set while a backup has yet to read the log of a cut. */
-  pin: LogPin | undefined
-  /** Set while this broker leads a partition of a tiered topic. */
-  remote: RemoteLog | undefined
-  /** Set while this broker leads a queue's `Q.job-events`, whose events are written on demand. */
-  consumerWatch: ConsumerWatch | undefined
+  readonly hooks = new PartitionHooks()
   readonly idleFetches: IdleFetches
   readonly #options: PartitionOptions
   #config: TopicConfig
@@ -185,7 +177,7 @@ export class Partition {
    * follower, and its fetch session does not skip the partition while it is idle.
    */
   get mustSeeEveryFetch(): boolean {
-    return this.consumerWatch !== undefined
+    return this.hooks.onConsumer !== undefined
   }
 
   /** An error message for clients if the disk is too full or too slow; otherwise undefined. */
@@ -381,7 +373,7 @@ export class Partition {
   /** Records a fetch response sent to a consumer. */
   consumed(error: ErrorName, sizeInBytes: number, nowMs: number): void {
     this.#consumedMs = nowMs
-    this.consumerWatch?.sawConsumer()
+    this.hooks.onConsumer?.()
     this.traffic.fetched(error, sizeInBytes)
   }
 
@@ -405,7 +397,7 @@ export class Partition {
    */
   startAt(leader: PartitionLeader, offset: number, isAwaited = false): void {
     if (offset <= this.log.logStartOffset) return
-    if (!isAwaited && this.pin?.defers(offset) === true) return
+    if (!isAwaited && this.hooks.pin?.defers(offset) === true) return
     leader.logStartAdvanced(offset)
     this.#advanceStart(offset)
     this.idleFetches.checkFollowers(leader)
@@ -487,7 +479,7 @@ export class Partition {
     if (who === 'follower') this.#followersWaiting = waiting
     else this.#consumersWaiting = waiting
     waiting.add(run)
-    if (who === 'consumer') this.consumerWatch?.sawConsumer()
+    if (who === 'consumer') this.hooks.onConsumer?.()
     return () => waiting.delete(run)
   }
 

@@ -171,14 +171,14 @@ export function appendAdmitted(
   const { partition, leader, options } = admitted
   // Check the topic's config again. While the batch was waiting, the topic may have become a
   // schedule topic, and schedule topics always use LogAppendTime.
-  const isLogAppendTime = admitted.isLogAppendTime || partition.schedule !== undefined
+  const isLogAppendTime = admitted.isLogAppendTime || partition.hooks.schedule !== undefined
   const settled = checkLeader(partition, leader, options) ?? checkProducer(admitted, proof)
   if (settled !== undefined) return settled
   const { maxTimestamp, recompressed } = validated
   let batch = recompressed ?? admitted.batch
   let header = recompressed === undefined ? admitted.header : readBatchHeader(recompressed)
-  if (partition.schedule !== undefined && options.origin === 'client') {
-    const prepared = partition.schedule.prepare(batch, header, wallMs, admitted.batch)
+  if (partition.hooks.schedule !== undefined && options.origin === 'client') {
+    const prepared = partition.hooks.schedule.prepare(batch, header, wallMs, admitted.batch)
     if ('error' in prepared) return prepared
     batch = prepared
     header = readBatchHeader(prepared)

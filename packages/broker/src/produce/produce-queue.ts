@@ -100,7 +100,7 @@ export class ProduceQueue {
     const mustWait =
       needsProof ||
       this.#mustWait(admitted, budget) ||
-      partition.schedule?.whenReady(sinceMs, admitted.batch) !== undefined
+      partition.hooks.schedule?.whenReady(sinceMs, admitted.batch) !== undefined
     if (checked !== undefined && !(checked instanceof Promise) && !mustWait) {
       return finish(appendAdmitted(admitted, checked, options.wallMs))
     }
@@ -120,7 +120,7 @@ export class ProduceQueue {
     // now could end while the batch waits in the queue.
     const verification = isTransactional ? this.#transactional.verify(admitted) : undefined
     const keys = orderKeys(admitted, budget)
-    const whenReady = () => partition.schedule?.whenReady(sinceMs, admitted.batch)
+    const whenReady = () => partition.hooks.schedule?.whenReady(sinceMs, admitted.batch)
     return this.#inOrder(keys, validation, verification, whenReady, (outcome, verified) => {
       this.#queuedBytes -= bytes
       const proof = verified && this.#transactional.proofOf(admitted, verified)

@@ -53,7 +53,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
       workPerTurn: recordsPerStep,
       open: (partition, store) => this.#open(partition, store),
       close(replica) {
-        replica.partition.schedule = undefined
+        replica.partition.hooks.schedule = undefined
         replica.close()
       },
       indexOf: replica => replica.indexer,
@@ -145,7 +145,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
       },
       release: owned => replicas.release(owned),
     })
-    partition.schedule = replica
+    partition.hooks.schedule = replica
     return replica
   }
 

@@ -171,7 +171,7 @@ export class ShareLogReader implements ShareLog {
   }
 
   #blockAt(offset: number): RemoteBlock | undefined {
-    const block = this.#partition.remote?.blockAt(offset)
+    const block = this.#partition.hooks.remote?.blockAt(offset)
     return typeof block === 'object' ? block : undefined
   }
 

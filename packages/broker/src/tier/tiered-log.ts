@@ -60,7 +60,7 @@ export class TieredLog implements RemoteLog {
 
   /** False once the leader epoch has ended, or the topic is no longer tiered. */
   get isCurrent(): boolean {
-    return this.partition.remote === this
+    return this.partition.hooks.remote === this
   }
 
   blockAt(offset: number): RemoteBlock | 'loading' | 'unreadable' {

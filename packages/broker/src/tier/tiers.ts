@@ -76,11 +76,11 @@ export class Tiers implements AsyncDisposable {
     if (before?.leader === leader) return
     before?.close()
     this.#logs.delete(partition)
-    partition.remote = undefined
+    partition.hooks.remote = undefined
     if (leader === undefined) return
     const log = new TieredLog(partition, leader, this.#context)
     this.#logs.set(partition, log)
-    partition.remote = log
+    partition.hooks.remote = log
     if (this.#isStarted) return
     this.#isStarted = true
     this.#options.onFirstUse()

@@ -55,7 +55,8 @@ export async function filterLog(
         keeps: ({ offsetDelta }) => !dropped.has(header.baseOffset + offsetDelta),
       })
     }
-    while (partition.pin !== undefined) await untilAborted(partition.pin.released, signal)
+    while (partition.hooks.pin !== undefined)
+      await untilAborted(partition.hooks.pin.released, signal)
     if (!isSame()) return false
     // The piece is read again if compaction or retention has changed it meanwhile.
     if (await replaceWithCleaned(partition, piece, cleaned)) offset = piece.nextOffset

@@ -93,7 +93,7 @@ export class ReplicaPurge {
         return superseded !== undefined
       })
       // The records that supersede them must be committed, and the stored index must know that.
-      const storedOffset = (): number => partition.schedule?.compactableEndOffset ?? 0
+      const storedOffset = (): number => partition.hooks.schedule?.compactableEndOffset ?? 0
       if (superseded?.length)
         await this.#until('the index of', () => storedOffset() >= indexedOffset)
       return superseded ?? []

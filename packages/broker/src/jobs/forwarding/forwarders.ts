@@ -179,7 +179,7 @@ class Forwarder implements AsyncDisposable {
   start(): this {
     this.#unsubscribe = this.#partition.subscribe('consumer', () => this.#news.notify())
     if (this.route.kind === 'job-events') {
-      this.#partition.consumerWatch = { sawConsumer: () => this.#noteReader() }
+      this.#partition.hooks.onConsumer = () => this.#noteReader()
     }
     for (const target of this.route.targets) {
       this.#scope.spawn('forward to a job store', signal => this.#run(target, signal))
@@ -189,7 +189,7 @@ class Forwarder implements AsyncDisposable {
 
   stop(): void {
     this.#unsubscribe?.()
-    this.#partition.consumerWatch = undefined
+    this.#partition.hooks.onConsumer = undefined
   }
 
   [Symbol.asyncDispose](): Promise<void> {
