@@ -24,7 +24,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
     opentelemetry schema-registry deploy-check internal.ts`,
   'client/src/queue': `types common errors definitions payloads options cluster topic-records
     backend store setup adding finding output steps working outbox topics apache-kafka
-    store-queue.ts queue-references.ts queue.ts queues.ts queue-inspector.ts`,
+    store-queue.ts queue-references.ts open-queue.ts queue.ts queues.ts queue-inspector.ts`,
   'inspect/src': 'state health explain',
   'node/src':
     'config directory security objects metrics registry-listener run settings peers join host',
@@ -49,7 +49,7 @@ const keptOut: readonly { readonly of: string; readonly imports: string; readonl
       why: 'only the adapters of a job store for its other topics and for share consumers know those',
     },
     {
-      of: 'packages/client/src/{*,!(queue)/**,queue/!(queue.ts|queue-inspector.ts)}',
+      of: 'packages/client/src/{*,!(queue)/**,queue/!(open-queue.ts|queue-inspector.ts)}',
       imports: 'packages/client/src/queue/apache-kafka/**',
       why: 'only a queue and its inspector choose the backend for Apache Kafka',
     },

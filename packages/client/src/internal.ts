@@ -43,6 +43,7 @@ export { checkQueueName, queueNameOf, topicsOf } from './queue/common/topics.ts'
 export {
   definedOf,
   linkOf,
+  queueLink,
   runLink,
 } from './queue/definitions/definitions.ts'
 export { checkNames } from './queue/options/options.ts'
@@ -52,7 +53,6 @@ export {
   replayOptionNames,
   withErrors,
 } from './queue/options/replay-options.ts'
-export { selector } from './queue/queue.ts'
 export { QueueInspector } from './queue/queue-inspector.ts'
 export { needsMigration } from './queue/setup/migration/migration.ts'
 export { overridable } from './queue/setup/overrides.ts'

@@ -1,8 +1,8 @@
 // Stands in for an outbox table whose relay runs when the test says so.
 
 import type { Queue } from '@klamm/client'
+import { queueLink } from '../../../packages/client/src/queue/definitions/definitions.ts'
 import { jobOf } from '../../../packages/client/src/queue/outbox/jobs.ts'
-import { storeFor } from '../../../packages/client/src/queue/queue.ts'
 
 export class HeldOutbox {
   readonly #rows: [jobId: string, job: string, data: string][] = []
@@ -22,7 +22,7 @@ export class HeldOutbox {
     for (; this.#relayed < this.#rows.length; this.#relayed++) {
       const [jobId, job, data] = this.#rows[this.#relayed]!
       const row = { jobId, job, data, rowId: '', token: `row ${this.#relayed}`, addedAt: '0' }
-      await queue[storeFor]('').adder.send([jobOf(row, 86_400_000)!])
+      await queue[queueLink].store('').adder.send([jobOf(row, 86_400_000)!])
     }
   }
 }

@@ -1,11 +1,11 @@
 // Stands in for a client that stops in the middle of `add`.
 
 import type { Queue } from '@klamm/client'
-import { storeFor } from '../../../packages/client/src/queue/queue.ts'
+import { queueLink } from '../../../packages/client/src/queue/definitions/definitions.ts'
 
 /** Holds back the queue's adds after their ids were checked, until the result is called. */
 export function stallAdds(queue: Queue): () => void {
-  const { operations } = queue[storeFor]('')
+  const { operations } = queue[queueLink].store('')
   const enqueue = operations.enqueue.bind(operations)
   const held: (() => void)[] = []
   operations.enqueue = (...args) => {

@@ -2,7 +2,7 @@
 
 import { UnrecoverableError } from '@klamm/client'
 import { expect, test } from 'vitest'
-import { selector } from '../../../packages/client/src/queue/queue.ts'
+import { queueLink } from '../../../packages/client/src/queue/definitions/definitions.ts'
 import { aborted, eventsOf, expectCounts, jobs, onKafka } from './world.ts'
 
 test(
@@ -54,14 +54,18 @@ test(
     queue.worker(() => Promise.reject(new UnrecoverableError('no'))).on('error', () => {})
     await expectCounts(world, queue, { dead: 13 })
     const selection = { states: ['dead'], search: '11' } as const
-    const { tallies, snapshot } = await queue[selector]().count(selection, true, undefined)
+    const { tallies, snapshot } = await queue[queueLink]
+      .selector()
+      .count(selection, true, undefined)
     expect(tallies).toMatchObject([{ counts: { dead: 1 }, errors: [{ count: 1 }] }])
     const change = (action: 'remove' | 'retry') =>
-      queue[selector]().change(action, { ...selection, snapshot }, undefined)
+      queue[queueLink].selector().change(action, { ...selection, snapshot }, undefined)
     await expect(change('retry')).rejects.toThrow('needs a Klamm cluster')
     expect(await change('remove')).toMatchObject({ done: 1 })
     await Promise.all(added.slice(1, 11).map(({ id }) => queue.deadLetters.remove({ ids: [id] })))
-    const page = await queue[selector]().list({ state: 'dead', order: 'oldest', limit: 10 })
+    const page = await queue[queueLink]
+      .selector()
+      .list({ state: 'dead', order: 'oldest', limit: 10 })
     expect(page.jobs).toMatchObject([{ name: '0', data: 0 }, { dataError: expect.any(String) }])
     expect(await queue.deadLetters.remove({ all: true })).toBe(2)
     await expectCounts(world, queue, {})

@@ -6,12 +6,10 @@ import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
 import { bindSerde, definedSerde } from '../queue/definitions/defined-serdes.ts'
 import {
-  beforeWorker,
   type DefinedSchedulers,
   type DefinedTarget,
-  declareSchedulers,
   forBrowser,
-  isOpen,
+  queueLink,
   retire,
   whenClosed,
 } from '../queue/definitions/definitions.ts'
@@ -128,9 +126,9 @@ export class Opener {
   async openForWorker(client: Client): Promise<Queue> {
     const { closeCount } = this
     const queue = await this.open(client)
-    await queue[beforeWorker]()
+    await queue[queueLink].beforeWorker()
     // If the client has closed meanwhile, this rejects as the first call would have.
-    return queue[isOpen] === false && this.closeCount === closeCount ? this.open(client) : queue
+    return !queue[queueLink].isOpen && this.closeCount === closeCount ? this.open(client) : queue
   }
 
   /** A queue that no other call gets, and that the caller closes. */
@@ -164,7 +162,7 @@ export class Opener {
       state: this.#schemas.state && serdeOf(serde, () => opened.schemas.state),
     })
     const opening = created.then(async queue => {
-      await queue[declareSchedulers](this.#schemas.schedulers)
+      await queue[queueLink].declareSchedulers(this.#schemas.schedulers)
       return queue
     })
     const opened: Opened = { key, schemas: this.#schemas, opening }
@@ -177,7 +175,7 @@ export class Opener {
 }
 
 function isUsable({ queue, hasFailed }: Opened): boolean {
-  return hasFailed !== true && queue?.[isOpen] !== false
+  return hasFailed !== true && queue?.[queueLink].isOpen !== false
 }
 
 /** The order in which workers were created. Their threads may load in another. */

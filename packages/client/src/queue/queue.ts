@@ -1,9 +1,6 @@
-// The public `Queue` class. It validates arguments and delegates the work to the queue's backend.
+// The public `Queue` class. It validates arguments and delegates the work to its `OpenQueue`.
 
-import { once } from '@klamm/base/env'
-import type { ClientOwner } from '../client-owner.ts'
 import { invalid } from '../errors.ts'
-import { within } from '../network/with-timeout.ts'
 import {
   checkInteger,
   checkOneOf,
@@ -11,26 +8,14 @@ import {
   formatKind,
   formatValue,
 } from '../option-checks.ts'
-import { Producer } from '../producer/producer.ts'
-import { snapshot } from '../serde/owned.ts'
-import type { Serde } from '../serde/serde.ts'
-import { WaitingWrites } from '../serde/waiting-writes.ts'
 import type { StoreHost } from './adding/store-host.ts'
-import { KafkaQueue } from './apache-kafka/kafka-queue.ts'
-import type { JobReceipt, QueueParts } from './backend/backend.ts'
+import type { JobReceipt } from './backend/backend.ts'
 import { DeadLetters } from './backend/dead-letters.ts'
-import type { JobSelector } from './backend/selector.ts'
 import { type QueueContext, readableConfigs, readSettings } from './cluster/stored-queue.ts'
 import { inMs } from './common/durations.ts'
-import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './common/limits.ts'
-import {
-  beforeWorker,
-  type DefinedSchedulers,
-  declareSchedulers,
-  isOpen,
-  waitForSchema,
-} from './definitions/definitions.ts'
-import { closedError, needsKlamm } from './errors/errors.ts'
+import { maxBatchSize, maxTimerMs } from './common/limits.ts'
+import { queueLink } from './definitions/definitions.ts'
+import { OpenQueue } from './open-queue.ts'
 import {
   checkCall,
   checkJobId,
@@ -41,17 +26,13 @@ import {
   checkScheduler,
   jobOptionNames,
   limitOf,
-  schemaWaitMsOf,
   waitOptionsOf,
 } from './options/options.ts'
 import { replayOptionNames } from './options/replay-options.ts'
-import { sendLimit, sendTimeoutOf, type Timed } from './options/send-timeout.ts'
 import { shortRetentions } from './options/unit-warnings.ts'
-import { insertJobs } from './outbox/jobs.ts'
 import { outputResponse } from './output/output-response.ts'
-import { Payloads, schedulerPrefix } from './payloads/records.ts'
+import { schedulerPrefix } from './payloads/records.ts'
 import { usedBy } from './queue-references.ts'
-import { warnOf } from './setup/declaring.ts'
 import { requireMigrated, wasShareGroup } from './setup/migration/migration.ts'
 import {
   clearOverrides,
@@ -60,7 +41,6 @@ import {
   removeSettings,
 } from './setup/overrides.ts'
 import { deleteQueue, type OpenedQueue } from './setup/setup.ts'
-import { StoreQueue } from './store-queue.ts'
 import type { DurationIn, WithDurations } from './types/duration-types.ts'
 import type {
   DrainOptions,
@@ -103,25 +83,7 @@ import type {
   WorkerHandler,
   WorkerOptions,
 } from './types/types.ts'
-import type { Backend } from './working/job-source.ts'
-import {
-  closeOverrunMs,
-  defaultCloseMs,
-  destroy,
-  hasUnconfirmedResults,
-  start,
-  Worker,
-  workerOptionNames,
-} from './working/worker.ts'
-
-/** What a queue needs of the `Kafka` object that opened it. */
-export interface QueueHost extends StoreHost {
-  readonly owner: ClientOwner | undefined
-}
-
-/** The symbols that name the `Queue` methods that are internal to this package. */
-export const storeFor = Symbol('storeFor')
-export const selector = Symbol('selector')
+import { defaultCloseMs, Worker, workerOptionNames } from './working/worker.ts'
 
 const addOptionNames = ['transaction', 'db', 'autocommit', 'signal']
 const singleAddOptionNames = [...jobOptionNames, ...addOptionNames]
@@ -153,55 +115,20 @@ export class Queue<
   readonly deadLetters: DeadLetters<ReadData>
   /** Never set. It gives the type of the data to `addFlow` and `step.invoke`. */
   declare readonly '~data'?: Data
-  /** @private */
-  readonly [sendLimit]: Timed
-  readonly #schemaWaitMs: number | undefined
-  readonly #context: QueueContext
-  readonly #host: QueueHost
-  readonly #opened: OpenedQueue
-  readonly #parts: QueueParts<ReadData, ReadResult>
-  readonly #workers = new Set<Worker<ReadData, ReadResult>>()
-  /** Undefined unless the serializer of the data has an asynchronous step. */
-  readonly #unprepared: WaitingWrites | undefined
-  readonly #outboxTable: string | undefined
-  readonly #backend: Backend<ReadData, ReadResult>
-  readonly #lazy: { producer?: Producer } = {}
-  #isClosing = false
-  #closeAtMs = Number.POSITIVE_INFINITY
+  readonly #open: OpenQueue<ReadData, ReadResult>
 
   /** Do not call this directly; use `kafka.queue`. Takes ownership of `context.core`. */
   constructor(
     context: QueueContext,
-    host: QueueHost,
+    host: StoreHost,
     opened: OpenedQueue,
     options: QueueOptions<ReadData, ReadResult>,
   ) {
-    const { core, name, topics } = context
-    this.name = name
-    this.topic = topics.normal
-    this.#context = context
-    this.#host = host
-    this.#opened = opened
-    this.#outboxTable = options.outboxTable
-    this[sendLimit] = sendTimeoutOf(`queue ${name}`, options.sendTimeout, core)
-    this.#schemaWaitMs = schemaWaitMsOf(options.schemaWait)
-    this.#parts = {
-      context,
-      data: new Payloads('data', topics.normal, options.data),
-      results: new Payloads('result', topics.events, options.result),
-      output: new Payloads('output value', `${topics.normal}.output`, options.output),
-      stepValues:
-        options.steps &&
-        new Payloads('step value', `${topics.normal}.steps`, options.steps as Serde<unknown>),
-      state: options.state && new Payloads('state', `${topics.normal}.state`, options.state),
-      producer: lazyProducer(context, this.#lazy),
-    }
-    if (this.#parts.data.preparesEncoding) this.#unprepared = new WaitingWrites(core, deliveryMs)
-    this.#backend = context.isKlamm
-      ? new StoreQueue(this.#parts, opened, host)
-      : new KafkaQueue(this.#parts)
-    this.deadLetters = new DeadLetters(this.#backend.deadLetters)
-    closeWithCore(context, this.#backend, this.#unprepared)
+    this.name = context.name
+    this.topic = context.topics.normal
+    this.#open = new OpenQueue(context, host, opened, options)
+    this.deadLetters = new DeadLetters(this.#open.backend.deadLetters)
+    usedBy(this.#open, this)
   }
 
   /**
@@ -209,7 +136,7 @@ export class Queue<
    * and options that need a store reject with ERR_UNSUPPORTED_VERSION.
    */
   get isStore(): boolean {
-    return this.#context.isKlamm
+    return this.#open.context.isKlamm
   }
 
   /**
@@ -225,7 +152,7 @@ export class Queue<
     if (options !== undefined) checkNames('a job', options, singleAddOptionNames)
     const job = { name, data, opts: options }
     checkJob(job, options ?? noOptions)
-    const [receipt] = await this.#add([job], options ?? noOptions)
+    const [receipt] = await this.#open.add(written([job]), options ?? noOptions)
     return this.#added(name, receipt as JobReceipt)
   }
 
@@ -246,7 +173,7 @@ export class Queue<
       checkJob(job, options)
       return job.name
     })
-    const receipts = await this.#add(jobs, options)
+    const receipts = await this.#open.add(written(jobs), options)
     return receipts.map((receipt, i) => this.#added(names[i] as string, receipt))
   }
 
@@ -260,10 +187,11 @@ export class Queue<
     given: WithDurations<WorkerOptions & ReplayOptions, Form> = {},
   ): Worker<ReadData, Result> {
     const options = inMs<WorkerOptions>(given)
-    this.#requireOpen()
+    this.#open.requireOpen()
     checkNames('a worker', options, [...workerOptionNames, ...replayOptionNames])
-    if (this.#parts.state !== undefined) this[storeFor]('state')
-    return this.#start(new Worker(this.#context, this.#backend, written(handler), options))
+    if (this.#open.parts.state !== undefined) this.#open.store('state')
+    const { context, backend } = this.#open
+    return written(this.#open.start(new Worker(context, backend, written(handler), options)))
   }
 
   /**
@@ -275,9 +203,9 @@ export class Queue<
     given: WithDurations<BatchWorkerOptions, Form>,
   ): Worker<ReadData, Result> {
     const options = inMs<BatchWorkerOptions>(given)
-    this.#requireOpen()
-    const store = this[storeFor]('batchWorker')
-    if (this.#parts.state !== undefined) {
+    this.#open.requireOpen()
+    const store = this.#open.store('batchWorker')
+    if (this.#open.parts.state !== undefined) {
       throw invalid(`queue ${this.name} has state, which a batch worker cannot change; use worker`)
     }
     checkNames('a batch worker', options, ['size', 'maxWait', ...workerOptionNames])
@@ -292,9 +220,9 @@ export class Queue<
       size,
       maxWaitMs,
     }
-    return this.#start(
-      new Worker(this.#context, store, () => undefined as ReadResult, options, batching),
-    )
+    const unused = (): ReadResult => undefined as ReadResult
+    const worker = new Worker(this.#open.context, store, unused, options, batching)
+    return written(this.#open.start(worker))
   }
 
   /**
@@ -315,10 +243,10 @@ export class Queue<
     if (id.startsWith(schedulerPrefix)) {
       throw invalid(`cannot cancel ${formatValue(id)}: it is a scheduler; use removeJobScheduler`)
     }
-    if (this.#unprepared !== undefined) await this.#unprepared.started
+    if (this.#open.unprepared !== undefined) await this.#open.unprepared.started
     if (options.children)
-      return await this[storeFor]('the option children').control.cancel(id, true)
-    return await this.#backend.cancel(id)
+      return await this.#open.store('the option children').control.cancel(id, true)
+    return await this.#open.backend.cancel(id)
   }
 
   /**
@@ -330,7 +258,7 @@ export class Queue<
     options?: WithDurations<WaitOptions, Form>,
   ): Promise<ReadResult> {
     checkJobId(id)
-    return await this.#backend.wait({ id }, waitOptionsOf(options))
+    return await this.#open.backend.wait({ id }, waitOptionsOf(options))
   }
 
   /**
@@ -344,9 +272,8 @@ export class Queue<
   ): AsyncIterableIterator<OutputEntry<Output>> {
     checkJobId(id)
     checkOutputOptions(options)
-    yield* this[storeFor]('output').outputs.entries(id, options) as AsyncIterable<
-      OutputEntry<Output>
-    >
+    const { outputs } = this.#open.store('output')
+    yield* outputs.entries(id, options) as AsyncIterable<OutputEntry<Output>>
   }
 
   /**
@@ -355,7 +282,7 @@ export class Queue<
    * first that the request's user may see the job.
    */
   async outputResponse(id: string, request: OutputRequest): Promise<Response> {
-    const response = await outputResponse(this[storeFor]('outputResponse').outputs, id, request)
+    const response = await outputResponse(this.#open.store('outputResponse').outputs, id, request)
     usedBy(response.body, this)
     return response
   }
@@ -363,7 +290,7 @@ export class Queue<
   /** Returns the status of a job. `getJob` tells more, and also whether the id is unknown. */
   async getJobStatus(id: string): Promise<JobStatus<ReadResult>> {
     checkJobId(id)
-    return await this.#backend.reader.status(id)
+    return await this.#open.backend.reader.status(id)
   }
 
   /**
@@ -372,59 +299,59 @@ export class Queue<
    */
   async getJob(id: string): Promise<JobDetails<ReadData, ReadResult> | undefined> {
     checkJobId(id)
-    return await this[storeFor]('getJob').reader.job(id)
+    return await this.#open.store('getJob').reader.job(id)
   }
 
   /** Lists jobs page by page, newest first. */
   async getJobs(filter: JobFilter = {}): Promise<JobPage<ReadData, ReadResult>> {
-    return await this[storeFor]('getJobs').reader.page(filter)
+    return await this.#open.store('getJobs').reader.page(filter)
   }
 
   /** Counts the jobs in the four main states; `getSummary` has all states. */
   async getJobCounts(): Promise<JobCounts> {
-    return await this.#backend.reader.counts()
+    return await this.#open.backend.reader.counts()
   }
 
   /** Returns the counts of all states, the workers, and what holds up waiting jobs. */
   async getSummary(): Promise<QueueSummary> {
-    return await this[storeFor]('getSummary').reader.summary()
+    return await this.#open.store('getSummary').reader.summary()
   }
 
   /** Returns the state of a key, as its last completed job has left it, or undefined. */
   async getState(key: string): Promise<ReadState | undefined> {
     checkLabel('key', key)
-    return written(await this[storeFor]('getState').states.get(key))
+    return written(await this.#open.store('getState').states.get(key))
   }
 
   /** Lists the keys that have state page by page, in the order of the keys. */
   async getStates(filter: StateFilter = {}): Promise<StatePage<ReadState>> {
-    return written(await this[storeFor]('getStates').states.page(filter))
+    return written(await this.#open.store('getStates').states.page(filter))
   }
 
   /** Reads the queue's current settings from the cluster. */
   getSettings(): Promise<QueueSettings> {
-    return usedBy(readSettings(this.#context), this)
+    return usedBy(readSettings(this.#open.context), this)
   }
 
   /** Lists the settings with their sources, and marks those that are no longer declared. */
   describeSettings(): Promise<SettingInfo[]> {
-    return usedBy(describeSettings(this.#context), this)
+    return usedBy(describeSettings(this.#open.context), this)
   }
 
   /** Sets values that apply instead of those in the code, until `clearOverrides`. */
   async overrideSettings<Form extends string = 'text'>(
     settings: WithDurations<SettingOverrides, Form>,
   ): Promise<void> {
-    this[storeFor]('overrideSettings')
-    await usedBy(overrideSettings(this.#context, inMs<SettingOverrides>(settings)), this)
+    this.#open.store('overrideSettings')
+    await usedBy(overrideSettings(this.#open.context, inMs<SettingOverrides>(settings)), this)
     for (const each of shortRetentions(settings))
-      this.#context.core.env.log.warn(each, { queue: this.name })
+      this.#open.context.core.env.log.warn(each, { queue: this.name })
   }
 
   /** Lets the declared values apply again. Resolves with the settings that had an override. */
   async clearOverrides(names: readonly SettingName[]): Promise<SettingName[]> {
-    this[storeFor]('clearOverrides')
-    return await usedBy(clearOverrides(this.#context, names), this)
+    this.#open.store('clearOverrides')
+    return await usedBy(clearOverrides(this.#open.context, names), this)
   }
 
   /**
@@ -432,18 +359,18 @@ export class Queue<
    * with those that had a value. Rejects if the newest definition declares one of them.
    */
   async removeSettings(names: readonly SettingName[]): Promise<SettingName[]> {
-    this[storeFor]('removeSettings')
-    return await usedBy(removeSettings(this.#context, names), this)
+    this.#open.store('removeSettings')
+    return await usedBy(removeSettings(this.#open.context, names), this)
   }
 
   /** Lists the due jobs that are not finished, including running ones, in the order they run. */
   async getWaiting(options: ListOptions = {}): Promise<WaitingJob<ReadData>[]> {
-    return await this.#backend.reader.waiting(limitOf('getWaiting', options))
+    return await this.#open.backend.reader.waiting(limitOf('getWaiting', options))
   }
 
   /** Lists delayed jobs, starting with the one that is due soonest. */
   async getDelayed(options: ListOptions = {}): Promise<DelayedJob<ReadData>[]> {
-    return await this.#backend.reader.delayed(limitOf('getDelayed', options))
+    return await this.#open.backend.reader.delayed(limitOf('getDelayed', options))
   }
 
   /**
@@ -457,13 +384,14 @@ export class Queue<
     checkCall('retry', options)
     checkOneOf('force', options.force, [true, false])
     if (options.from !== undefined) checkLabel('from', options.from)
-    return await this[storeFor]('retry').control.retry(id, options.from, options.force || undefined)
+    const { control } = this.#open.store('retry')
+    return await control.retry(id, options.from, options.force || undefined)
   }
 
   /** Makes a delayed job due now. Resolves with false if the job is unknown or not delayed. */
   async promote(id: string): Promise<boolean> {
     checkJobId(id)
-    return await this[storeFor]('promote').control.promote(id)
+    return await this.#open.store('promote').control.promote(id)
   }
 
   /**
@@ -476,9 +404,9 @@ export class Queue<
   ): Promise<boolean> {
     const changes = inMs<JobChanges<Data>>(given)
     checkJobId(id)
-    const { control } = this[storeFor]('update')
+    const { control } = this.#open.store('update')
     const update = async (): Promise<boolean> => await control.update(id, written(changes))
-    return await (changes?.data === undefined ? update() : this.#write(undefined, update))
+    return await (changes?.data === undefined ? update() : this.#open.write(undefined, update))
   }
 
   /**
@@ -487,14 +415,14 @@ export class Queue<
    */
   async remove(id: string): Promise<boolean> {
     checkJobId(id)
-    if (this.#unprepared !== undefined) await this.#unprepared.started
-    return await this[storeFor]('remove').control.remove(id)
+    if (this.#open.unprepared !== undefined) await this.#open.unprepared.started
+    return await this.#open.store('remove').control.remove(id)
   }
 
   /** Deletes all waiting and delayed jobs, or those in other states. Resolves with their number. */
   async drain(options: DrainOptions = {}): Promise<number> {
-    if (this.#unprepared !== undefined) await this.#unprepared.started
-    return await this[storeFor]('drain').control.drain(options)
+    if (this.#open.unprepared !== undefined) await this.#open.unprepared.started
+    return await this.#open.store('drain').control.drain(options)
   }
 
   /**
@@ -507,8 +435,8 @@ export class Queue<
     target: EraseTarget,
     options: WithDurations<EraseOptions, Form> = {},
   ): Promise<EraseResult> {
-    if (this.#unprepared !== undefined) await this.#unprepared.started
-    return await this[storeFor]('erase').erase(target, inMs<EraseOptions>(options))
+    if (this.#open.unprepared !== undefined) await this.#open.unprepared.started
+    return await this.#open.store('erase').erase(target, inMs<EraseOptions>(options))
   }
 
   /**
@@ -529,20 +457,20 @@ export class Queue<
     checkLabel('the name of a signal', name)
     checkCall('signal', options)
     if (options.repeat !== undefined) checkOneOf('repeat', options.repeat, [true, false])
-    const { control } = this[storeFor]('signal')
-    return await this[sendLimit](limit =>
+    const { control } = this.#open.store('signal')
+    return await this.#open.timed(limit =>
       limit.sending(control).signal(id, name, value, options.repeat),
     )
   }
 
   /** Stops all workers from starting jobs, until `resume`. Jobs can still be added. */
   async pause(): Promise<void> {
-    await this[storeFor]('pause').control.setPaused(true)
+    await this.#open.store('pause').control.setPaused(true)
   }
 
   /** Lets the workers start jobs again after `pause`. */
   async resume(): Promise<void> {
-    await this[storeFor]('resume').control.setPaused(false)
+    await this.#open.store('resume').control.setPaused(false)
   }
 
   /** Pauses or resumes one group, or gives it limits of its own. */
@@ -552,12 +480,12 @@ export class Queue<
   ): Promise<void> {
     const options = inMs<GroupOptions>(given)
     checkLabel('the id of a group', id)
-    await this[storeFor]('setGroup').groups.set(id, options)
+    await this.#open.store('setGroup').groups.set(id, options)
   }
 
   /** Lists the groups that have waiting or running jobs, or options of their own, by their id. */
   async getGroups(options: PageOptions & { readonly id?: string } = {}): Promise<GroupPage> {
-    return await this[storeFor]('getGroups').groups.page(options)
+    return await this.#open.store('getGroups').groups.page(options)
   }
 
   /**
@@ -572,9 +500,9 @@ export class Queue<
     const repeat = inMs<RepeatOptions>(givenRepeat)
     const template = inMs<JobTemplate<Data>>(givenTemplate)
     checkScheduler(id, repeat, template)
-    await this.#write(
+    await this.#open.write(
       undefined,
-      async () => await this.#backend.setScheduler(id, repeat, written(template)),
+      async () => await this.#open.backend.setScheduler(id, repeat, written(template)),
     )
   }
 
@@ -597,9 +525,9 @@ export class Queue<
     // As the callback of `map`, it gets an index.
     checkOptions('queue.removeJobScheduler', options)
     checkOneOf('force', options?.force, [true, false])
-    const isRemoved = await this.#backend.removeScheduler(id, options?.force)
+    const isRemoved = await this.#open.backend.removeScheduler(id, options?.force)
     // A declared scheduler may be waiting for the id.
-    if (isRemoved) await this.#opened.declaring?.refresh()
+    if (isRemoved) await this.#open.opened.declaring?.refresh()
     return isRemoved
   }
 
@@ -609,13 +537,13 @@ export class Queue<
    */
   async pauseJobScheduler(id: string): Promise<boolean> {
     checkLabel('the id of a scheduler', id)
-    return await this[storeFor]('pauseJobScheduler').pauseScheduler(id, true)
+    return await this.#open.store('pauseJobScheduler').pauseScheduler(id, true)
   }
 
   /** Ends a pause, or the removal of a declared scheduler. Skipped runs are not made up for. */
   async resumeJobScheduler(id: string): Promise<boolean> {
     checkLabel('the id of a scheduler', id)
-    return await this[storeFor]('resumeJobScheduler').pauseScheduler(id, false)
+    return await this.#open.store('resumeJobScheduler').pauseScheduler(id, false)
   }
 
   /**
@@ -624,7 +552,7 @@ export class Queue<
    */
   async runJobScheduler(id: string): Promise<string | undefined> {
     checkLabel('the id of a scheduler', id)
-    return await this[storeFor]('runJobScheduler').runScheduler(id)
+    return await this.#open.store('runJobScheduler').runScheduler(id)
   }
 
   /** Lists the schedulers. With `removed`, also the declared ones that an operator has removed. */
@@ -633,7 +561,7 @@ export class Queue<
   ): Promise<JobScheduler[]> {
     const limit = limitOf('getJobSchedulers', options, ['removed'])
     checkOneOf('removed', options.removed, [true, false])
-    return await this.#backend.schedulers(limit, options.removed)
+    return await this.#open.backend.schedulers(limit, options.removed)
   }
 
   /**
@@ -641,11 +569,11 @@ export class Queue<
    * for later. This imports them, or rejects with the reason. It does nothing for any other queue.
    */
   async upgrade(): Promise<void> {
-    this.#requireOpen()
-    this[storeFor]('upgrading a queue')
+    this.#open.requireOpen()
+    this.#open.store('upgrading a queue')
     const topic = { type: 'topic', name: this.topic } as const
-    const [configs] = await readableConfigs(this.#context.core, [topic])
-    if (wasShareGroup(configs)) await usedBy(requireMigrated(this.#context), this)
+    const [configs] = await readableConfigs(this.#open.context.core, [topic])
+    if (wasShareGroup(configs)) await usedBy(requireMigrated(this.#open.context), this)
   }
 
   /**
@@ -653,8 +581,8 @@ export class Queue<
    * NON_EMPTY_GROUP while other workers are connected.
    */
   async delete(): Promise<void> {
-    await Promise.all([...this.#workers].map(worker => worker.close({ timeoutMs: 0 })))
-    await deleteQueue(this.#context)
+    await this.#open.closeWorkers(0)
+    await deleteQueue(this.#open.context)
     await this.close({ timeoutMs: 0 })
   }
 
@@ -669,11 +597,7 @@ export class Queue<
     checkCall('close', options)
     const { timeoutMs = defaultCloseMs } = inMs<{ timeoutMs?: number | undefined }>(options)
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
-    const nowMs = this.#context.core.env.clock.monotonicMs()
-    this.#isClosing = true
-    this.#closeAtMs = Math.min(this.#closeAtMs, nowMs + timeoutMs)
-    await Promise.all([...this.#workers].map(worker => worker.close({ timeoutMs })))
-    await this.#shutDown()
+    await this.#open.close(timeoutMs)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -681,145 +605,16 @@ export class Queue<
   }
 
   /** @private */
-  get [isOpen](): boolean {
-    return !this.#isClosing && !this.#context.core.scope.signal.aborted
-  }
-
-  /** @private A definition calls it once, also without schedulers. */
-  async [declareSchedulers](schedulers: DefinedSchedulers | undefined): Promise<void> {
-    const { declaring } = this.#opened
-    if (schedulers?.size && !this.isStore) {
-      const { message } = needsKlamm('the option schedulers')
-      warnOf(this.#context, `the declared schedulers are not running: ${message}`)
-    }
-    if (declaring?.build === undefined) return
-    const { build, isRestart } = declaring
-    await declaring.add(
-      this[storeFor]('').declaredSchedulers({
-        build,
-        isRestart,
-        schedulers,
-      }),
-    )
-  }
-
-  /** @private A definition calls it before it starts a worker. */
-  async [beforeWorker](): Promise<void> {
-    const { declaring, workerRefusal } = this.#opened
-    if (workerRefusal !== undefined) throw invalid(workerRefusal)
-    await declaring?.onWorker()
-  }
-
-  /** @private Returns the store, or throws that `feature` needs Klamm. */
-  [storeFor](feature: string): StoreQueue<ReadData, ReadResult> {
-    if (this.#backend instanceof StoreQueue) return this.#backend
-    throw needsKlamm(feature)
-  }
-
-  /** @private */
-  [selector](): JobSelector<ReadData, ReadResult> {
-    return usedBy(this.#backend.selector(), this)
-  }
-
-  readonly #shutDown = once(async () => {
-    const { core } = this.#context
-    const { clock } = core.env
-    const untilMs = Math.max(clock.monotonicMs() + minFlushMs, this.#closeAtMs)
-    if (this.#unprepared !== undefined) {
-      const leftMs = untilMs - clock.monotonicMs()
-      // After the timeout, `abandon` rejects each call.
-      await within(this.#unprepared.started, clock, leftMs, 'closing').catch(() => {})
-      this.#unprepared.abandon(closedError(this.name))
-    }
-    await this.#backend.close(untilMs - clock.monotonicMs())
-    await this.#lazy.producer?.close({ timeoutMs: Math.max(0, untilMs - clock.monotonicMs()) })
-    await core[Symbol.asyncDispose]()
-  })
-
-  #add(given: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
-    const jobs: readonly BulkJob<ReadData>[] = written(given)
-    return this[sendLimit](limit => {
-      if (this.#unprepared === undefined) return this.#addNow(limit.sending(jobs), options)
-      let copy = jobs
-      return this.#write(
-        options.signal,
-        async () => await this.#addNow(limit.sending(copy), options),
-        () => {
-          copy = snapshot(jobs)
-        },
-      )
-    }, options)
-  }
-
-  /** Starts a call that serializes job data, after the earlier ones. */
-  #write<T>(
-    signal: AbortSignal | undefined,
-    start: () => Promise<T>,
-    hold = (): void => {},
-  ): Promise<T> {
-    if (this.#unprepared === undefined || this.#context.core.scope.signal.aborted) return start()
-    const prepare = this.#parts.data.prepareEncoding
-    return this.#unprepared.run({ topics: [this.topic], signal, prepare, hold, start })
-  }
-
-  #addNow(jobs: readonly BulkJob<ReadData>[], options: AddOptions): Promise<JobReceipt[]> {
-    if (options.db === undefined) return this.#backend.add(jobs, options)
-    this.#requireOpen()
-    const { adder } = this[storeFor]('the option db')
-    return insertJobs(adder, { queue: this.name, table: this.#outboxTable }, jobs, options)
-  }
-
-  #requireOpen(): void {
-    if (this.#isClosing || this.#context.core.scope.signal.aborted) throw closedError(this.name)
-  }
-
-  #start(worker: Worker<ReadData, ReadResult>): Worker<ReadData, Result> {
-    const closed = new AbortController()
-    const close = (timeoutMs: number): Promise<void> => worker.close({ timeoutMs })
-    this.#host.owner?.adopt({
-      isConsumer: true,
-      kind: 'worker',
-      closed: closed.signal,
-      close,
-      defaultCloseMs,
-      closeOverrunMs,
-      hasUnconfirmedResults: () => worker[hasUnconfirmedResults](),
-      destroy: () => worker[destroy](),
-    })
-    this.#workers.add(worker)
-    worker[waitForSchema](this.#schemaWaitMs)
-    void this.#opened.declaring?.onWorker()
-    void worker[start]().finally(() => {
-      this.#workers.delete(worker)
-      closed.abort()
-    })
-    return written(worker)
+  get [queueLink](): OpenQueue<ReadData, ReadResult> {
+    return this.#open
   }
 
   #added(name: string, receipt: JobReceipt): AddedJob<ReadResult> {
     const { id, duplicate } = receipt
     const waitUntilFinished = async (options?: WaitOptions): Promise<ReadResult> =>
-      await this.#backend.wait(receipt, waitOptionsOf(options))
+      await this.#open.backend.wait(receipt, waitOptionsOf(options))
     return { id, name, duplicate, waitUntilFinished }
   }
-}
-
-// The core holds the closures of the next two functions. Inside the class they would hold the queue
-// too; see queue-references.ts.
-
-function closeWithCore(
-  { core, name }: QueueContext,
-  backend: Pick<Backend<unknown, unknown>, 'close'>,
-  unprepared: WaitingWrites | undefined,
-): void {
-  core.scope.signal.addEventListener('abort', () => {
-    unprepared?.abandon(closedError(name))
-    void backend.close(0)
-  })
-}
-
-function lazyProducer({ core }: QueueContext, lazy: { producer?: Producer }): () => Producer {
-  return () => (lazy.producer ??= new Producer(core, { allowAutoTopicCreation: false }))
 }
 
 function checkBulkJob(job: BulkJob<unknown>): void {

@@ -8,17 +8,17 @@ import { formatValue } from '../option-checks.ts'
 import type { KafkaOptions } from '../options.ts'
 import { noteOpenQueue } from '../queue-topic-warning.ts'
 import { json } from '../serde/json.ts'
-import type { AnyStore } from './adding/store-host.ts'
+import type { AnyStore, StoreHost } from './adding/store-host.ts'
 import { inMs } from './common/durations.ts'
 import { minFlushMs } from './common/limits.ts'
 import { checkQueueName } from './common/topics.ts'
 import { bindSerdeIfFirst, definedSerde } from './definitions/defined-serdes.ts'
-import { definedOf } from './definitions/definitions.ts'
+import { definedOf, queueLink } from './definitions/definitions.ts'
 import { needsKlamm } from './errors/errors.ts'
 import { checkQueueOptions } from './options/options.ts'
 import { retentionWarnings, shortRetentions } from './options/unit-warnings.ts'
 import type { Target } from './outbox/targets.ts'
-import { Queue, type QueueHost, storeFor } from './queue.ts'
+import { Queue } from './queue.ts'
 import {
   type HeldQueues,
   hold,
@@ -42,7 +42,7 @@ class Shared {
 
 const sharedByOwner = new WeakMap<ClientOwner, Shared>()
 
-export class Queues implements QueueHost {
+export class Queues implements StoreHost {
   readonly owner: ClientOwner | undefined
   readonly polls: Polls
   readonly #references: References
@@ -101,7 +101,7 @@ export class Queues implements QueueHost {
   async openTarget(name: string, signal: AbortSignal): Promise<Target> {
     const queue = await this.open(name, { create: false, signal })
     const close = (): Promise<void> => queue.close({ timeoutMs: 0 })
-    return { store: () => queue[storeFor]('the outbox'), close }
+    return { store: () => queue[queueLink].store('the outbox'), close }
   }
 
   hasSerializer(name: string): boolean {
@@ -110,12 +110,13 @@ export class Queues implements QueueHost {
 
   openStore(name: string): AnyStore | undefined {
     const queue = this.#oldest(name)
-    return queue?.isStore ? queue[storeFor]('') : undefined
+    return queue?.isStore ? queue[queueLink].store('') : undefined
   }
 
   storeNow(reference: QueueReference): AnyStore | undefined {
     if (typeof reference === 'string') return this.openStore(reference)
-    return reference instanceof Queue && reference.isStore ? reference[storeFor]('') : undefined
+    const isStore = reference instanceof Queue && reference.isStore
+    return isStore ? reference[queueLink].store('') : undefined
   }
 
   async withStores<T>(
@@ -126,7 +127,7 @@ export class Queues implements QueueHost {
     this.#borrowers += 1
     try {
       const queues = await Promise.all(references.map(each => this.#find(each, feature)))
-      const stores = queues.map(queue => queue[storeFor](feature))
+      const stores = queues.map(queue => queue[queueLink].store(feature))
       return await usedBy(Promise.resolve(work(stores)), queues)
     } finally {
       this.#borrowers -= 1
@@ -169,7 +170,7 @@ export class Queues implements QueueHost {
     let queue: Queue | undefined
     try {
       queue = (await this.#create(name, { ...options, build, ...formats })).queue
-      queue[storeFor](feature)
+      queue[queueLink].store(feature)
       return queue
     } catch (error) {
       this.#borrowed.delete(borrowKey(name, reference, this.#options))

@@ -8,9 +8,9 @@ import {
   type ChangeStep,
   type JobTally,
   type Listing,
+  queueLink,
   queueNameOf,
   type Selection,
-  selector,
 } from '@klamm/client/internal'
 import type { JobAction } from '@klamm/protocol/jobs'
 import type { ErrorCount, NeededJobs } from './types.ts'
@@ -47,7 +47,8 @@ export async function countJobs<Data, Result>(
 ): Promise<JobCount> {
   let tally: JobTally = { counts: {}, errors: [] }
   for (let { snapshot } = selection; ; ) {
-    const step = await queue[selector]().count({ ...selection, snapshot }, byError, cursor)
+    const selector = queue[queueLink].selector()
+    const step = await selector.count({ ...selection, snapshot }, byError, cursor)
     snapshot = step.snapshot
     cursor = step.cursor
     tally = sumOf([tally, ...step.tallies])
@@ -67,7 +68,7 @@ export async function countParts<Data, Result>(
   for (const part of parts) {
     let cursor: string | undefined
     do {
-      const step = await queue[selector]().count({ ...part, snapshot }, byError, cursor)
+      const step = await queue[queueLink].selector().count({ ...part, snapshot }, byError, cursor)
       tally = sumOf([tally, ...step.tallies])
       cursor = step.cursor
     } while (cursor !== undefined)
@@ -117,7 +118,8 @@ export async function changeJobs<Data, Result>(
 ): Promise<ChangeStep> {
   let sum: ChangeStep = { done: 0, failed: 0, cursor }
   do {
-    const step: ChangeStep = await queue[selector]()
+    const step: ChangeStep = await queue[queueLink]
+      .selector()
       .change(action, selection, sum.cursor)
       .catch((error: unknown) => ({ done: 0, failed: 0, cursor: sum.cursor, error }))
     const [done, failed] = [sum.done + step.done, sum.failed + step.failed]
@@ -134,7 +136,7 @@ export async function* exportJobs(
   let cursor: string | undefined
   do {
     const listing = { ...filter, order: 'oldest', limit: exportedPerStep, cursor } as const
-    const page = await queue[selector]().list(listing)
+    const page = await queue[queueLink].selector().list(listing)
     yield page.jobs.map(({ ref: _, data, result, bullmqOptions, ...job }) => {
       const options = bullmqOptions ? fieldOf('bullmqOptions', Buffer.from(bullmqOptions)) : ''
       const rest = JSON.stringify(job).slice(0, -1)

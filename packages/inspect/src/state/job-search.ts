@@ -2,7 +2,7 @@
 // few jobs pass takes several.
 
 import type { JobInfo, Queue } from '@klamm/client'
-import { type Listing, type SelectedPage, selector } from '@klamm/client/internal'
+import { type Listing, queueLink, type SelectedPage } from '@klamm/client/internal'
 
 /** Ends with a short page that has a cursor once `mayContinue` returns false. */
 export async function searchJobs<Data, Result>(
@@ -14,7 +14,7 @@ export async function searchJobs<Data, Result>(
   let { cursor } = filter
   do {
     const limit = filter.limit - jobs.length
-    const page = await queue[selector]().list({ ...filter, limit, cursor })
+    const page = await queue[queueLink].selector().list({ ...filter, limit, cursor })
     jobs.push(...page.jobs)
     cursor = page.cursor
   } while (cursor !== undefined && jobs.length < filter.limit && mayContinue())

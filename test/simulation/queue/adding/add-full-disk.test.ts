@@ -4,7 +4,7 @@ import type { Simulation } from 'klamm/simulation'
 import { expect, test, vi } from 'vitest'
 import { Partition } from '../../../../packages/broker/src/partition/partition.ts'
 import { maxPendingLength } from '../../../../packages/client/src/queue/common/limits.ts'
-import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
+import { queueLink } from '../../../../packages/client/src/queue/definitions/definitions.ts'
 import { expectCounts, jobs, listAll, onStore } from '../world.ts'
 
 function fillDisk() {
@@ -89,7 +89,7 @@ test(
   'the changes that wait behind an add have a limit, which is above that of adds',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue<string>('q')
-    const { aside } = queue[storeFor]('').operations
+    const { aside } = queue[queueLink].store('').operations
     using full = fillDisk()
     const added = queue.add('job', '', { jobId: 'job' })
     await world.until(() => aside.pendingLength > 0)

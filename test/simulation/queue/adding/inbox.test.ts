@@ -5,7 +5,7 @@ import type { Simulation } from 'klamm/simulation'
 import { expect, test, vi } from 'vitest'
 import { InboxFeed } from '../../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { Inbox } from '../../../../packages/broker/src/schedule/inbox.ts'
-import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
+import { queueLink } from '../../../../packages/client/src/queue/definitions/definitions.ts'
 import { expectCounts, listAll, onStore } from '../world.ts'
 
 const hourMs = 3_600_000
@@ -184,7 +184,7 @@ test('a new inbox moves the stored jobs once, and leaves cron schedules running'
     await world.clock.sleep(1_000)
     await queue.add('job', 7, reminder)
     const job = { id: 'copied', name: '', data: btoa('8'), dedup: 0, once: ['a', hourMs] as const }
-    await queue[storeFor]('').operations.run(0, { op: 'add', job })
+    await queue[queueLink].store('').operations.run(0, { op: 'add', job })
     await target('q')
     const fresh = await world.client().queue<number>('q')
     expect(await fresh.cancel('n1199')).toBe('removed')

@@ -5,7 +5,7 @@ import type { Simulation } from 'klamm/simulation'
 import { expect, test } from 'vitest'
 import { StoreLeader } from '../../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { partitionOfKey } from '../../../../packages/broker/src/jobs/state/placement.ts'
-import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
+import { queueLink } from '../../../../packages/client/src/queue/definitions/definitions.ts'
 import { HeldOutbox } from '../../jobs/held-outbox.ts'
 import { stallAdds } from '../../jobs/stalled-adds.ts'
 import { method } from '../../mutations/patching.ts'
@@ -24,7 +24,7 @@ function waitForPayment(queue: Queue) {
 
 test('brokers and clients choose the same partition for any text', () =>
   onStore(async kafka => {
-    const { adder } = (await kafka.queue('mail', { partitions: 7 }))[storeFor]('')
+    const { adder } = (await kafka.queue('mail', { partitions: 7 }))[queueLink].store('')
     for (const id of ['a', '%41 b', 'ç"\n', '😀', 'x\ud800', '\udc00\ud800y', '日本語']) {
       expect(partitionOfKey(id, 7)).toBe(adder.partitionOf({ id }))
     }
@@ -94,7 +94,7 @@ test(
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail', { partitions: 4 })
     const hold = (target?: number) =>
-      queue[storeFor]('').operations.run(partitionOfKey('id', 4), {
+      queue[queueLink].store('').operations.run(partitionOfKey('id', 4), {
         op: 'hold',
         id: 'id',
         token: 'old',

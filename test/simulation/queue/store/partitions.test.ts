@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { maxPendingLength } from '../../../../packages/client/src/queue/common/limits.ts'
-import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
+import { queueLink } from '../../../../packages/client/src/queue/definitions/definitions.ts'
 import { expectCounts, jobs, listAll, onStore } from '../world.ts'
 
 const groups = ['a', 'b', 'c', 'd', 'e', 'f']
@@ -152,7 +152,7 @@ test(
 test.each([1, 2])('a queue with %i partitions refuses calls while too much is unconfirmed', count =>
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail', { partitions: count })
-    const { operations } = queue[storeFor]('')
+    const { operations } = queue[queueLink].store('')
     const used = maxPendingLength - 100_000
     operations.pendingLength = used
     const add = (n: number) => queue.add('job', 'x'.repeat(30_000), { jobId: `${n}` })

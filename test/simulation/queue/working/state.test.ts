@@ -4,7 +4,7 @@ import { bytes, type JobContext, json, type Kafka, type Queue } from '@klamm/cli
 import { KafkaError } from '@klamm/protocol'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { StoreLeader } from '../../../../packages/broker/src/jobs/serving/store-leader.ts'
-import { storeFor } from '../../../../packages/client/src/queue/queue.ts'
+import { queueLink } from '../../../../packages/client/src/queue/definitions/definitions.ts'
 import { Leaders } from '../../../../packages/client/src/queue/store/leaders.ts'
 import { Attempt } from '../../../../packages/client/src/queue/working/attempt.ts'
 import { explain } from '../../../../packages/inspect/src/explain/explain.ts'
@@ -194,7 +194,9 @@ test(
     // Brokers put a job into the partition of its key, unless a request says otherwise.
     const job = { name: 'a', data: btoa('1'), rules: { group: 'a' } }
     for (const at of [0, 1]) {
-      await before[storeFor]('').operations.run(at, { op: 'add', job: { ...job, id: `${at}` } })
+      await before[queueLink]
+        .store('')
+        .operations.run(at, { op: 'add', job: { ...job, id: `${at}` } })
     }
     await world.clock.sleep(1_000)
     const queue = await kafka.queue('sums', options)

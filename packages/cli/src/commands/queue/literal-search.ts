@@ -3,7 +3,7 @@
 // which also works for dead letters in a topic.
 
 import type { JobInfo } from '@klamm/client'
-import { selector } from '@klamm/client/internal'
+import { queueLink } from '@klamm/client/internal'
 import type { Selection } from '@klamm/inspect'
 import { dataContains, dataHasLiteral, errorContains } from '@klamm/protocol/job-errors'
 import { jobLimits } from '@klamm/protocol/jobs'
@@ -27,7 +27,7 @@ export async function literalParts(
     let cursor: string | undefined
     do {
       const listing = { ...criteria, state, order: 'oldest', limit: jobsPerPage, cursor } as const
-      const page = await queue[selector]().list(listing)
+      const page = await queue[queueLink].selector().list(listing)
       for (const job of page.jobs) {
         if (job.ref !== undefined && contains(job, text)) refs.add(job.ref)
         else if (++others <= maxNamed) named.push(job.id)

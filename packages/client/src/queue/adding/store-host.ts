@@ -1,6 +1,7 @@
 // How flows, steps and `enqueue` reach the job stores of other queues.
 
 import type { ResultPlace } from '@klamm/protocol/jobs'
+import type { ClientOwner } from '../../client-owner.ts'
 import type { Wait } from '../backend/backend.ts'
 import type { Payloads } from '../payloads/records.ts'
 import type { Operations } from '../store/operations.ts'
@@ -18,8 +19,9 @@ export interface AnyStore {
   storedResult(id: string, at: ResultPlace | undefined): Promise<string | undefined>
 }
 
-/** What a job store needs of the `Kafka` object that opened it. */
+/** What a queue needs of the `Kafka` object that opened it. */
 export interface StoreHost {
+  readonly owner: ClientOwner | undefined
   readonly polls: Polls
   /** Whether a definition gives the queue with this name a serializer. */
   hasSerializer(name: string): boolean

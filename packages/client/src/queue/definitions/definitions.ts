@@ -8,19 +8,17 @@ import type { ErrorList } from '../types/replay-types.ts'
 import type { Job, JobContext, JobTemplate, QueueOptions, RepeatOptions } from '../types/types.ts'
 
 export const jobLink: unique symbol = Symbol.for('klamm.jobLink')
+export const queueLink: unique symbol = Symbol.for('klamm.queueLink')
 export const threadLink: unique symbol = Symbol.for('klamm.threadLink')
 export const runLink: unique symbol = Symbol.for('klamm.runLink')
 export const failureLink: unique symbol = Symbol.for('klamm.failureLink')
 export const retire: unique symbol = Symbol.for('klamm.retire')
 export const handleOnly: unique symbol = Symbol.for('klamm.handleOnly')
 export const waitForSchema: unique symbol = Symbol.for('klamm.waitForSchema')
-export const declareSchedulers: unique symbol = Symbol.for('klamm.declareSchedulers')
-export const beforeWorker: unique symbol = Symbol.for('klamm.beforeWorker')
 export const whenLoaded: unique symbol = Symbol.for('klamm.whenLoaded')
 export const whenClosed: unique symbol = Symbol.for('klamm.whenClosed')
 /** A method of the serde of a definition's output: returns the stored form that browsers get. */
 export const forBrowser: unique symbol = Symbol.for('klamm.forBrowser')
-export const isOpen: unique symbol = Symbol.for('klamm.isOpen')
 
 /** A `QueueReference` to a queue that is created if it is missing. Threads can copy it. */
 export interface DefinedTarget {

@@ -8,6 +8,7 @@ import { mustBe } from '../../option-checks.ts'
 import type { KafkaOptions } from '../../options.ts'
 import { msOf } from '../common/durations.ts'
 import { maxTimerMs } from '../common/limits.ts'
+import { queueLink } from '../definitions/definitions.ts'
 import type { AddOptions } from '../types/types.ts'
 
 /** A wrapper or a test double of `Kafka` may lack the method. */
@@ -30,7 +31,7 @@ export interface Timed {
   readonly core?: ClientCore | undefined
 }
 
-/** The `Timed` of a queue or of a definition's job, which a flow takes from its first job. */
+/** The `Timed` of a definition's job, which a flow takes from its first job. */
 export const sendLimit: unique symbol = Symbol.for('klamm.sendLimit')
 
 const defaultMs = 15_000
@@ -54,7 +55,8 @@ export function sendTimeoutOf(
 }
 
 export function timedFlow(jobs: unknown): Timed {
-  return (Array.isArray(jobs) && jobs[0]?.queue?.[sendLimit]) || sendTimeoutOf('a flow')
+  const queue = Array.isArray(jobs) ? jobs[0]?.queue : undefined
+  return queue?.[sendLimit] ?? queue?.[queueLink]?.timed ?? sendTimeoutOf('a flow')
 }
 
 function limited<T>(
@@ -83,7 +85,7 @@ function limited<T>(
     sending(target) {
       if (error !== undefined) throw error
       mayBeStored = true
-      problem ??= (target as { readonly [sendLimit]?: Timed })[sendLimit]?.core?.problem
+      problem ??= (target as { [queueLink]?: { timed: Timed } })[queueLink]?.timed.core?.problem
       return target
     },
   }
