@@ -150,7 +150,7 @@ describe('one broker with a super user', () => {
     await texts(listed).toEqual(principals)
   })
 
-  test('a second Enter does not confirm a preview', async () => {
+  test('a second Enter or click does not confirm a preview', async () => {
     await create('bills')
     await produce('bills', 'a', 'b')
     const partitions = [{ partition: 0, offset: 2 }]
@@ -162,27 +162,39 @@ describe('one broker with a super user', () => {
       await dialog().getByText('read 2 records again').waitFor()
       await page.keyboard.press('Enter')
       await field('Topic').press('Enter')
+      // The second half of a double click, after a preview that has loaded at once.
+      await dialog().locator('[type=submit]').hover()
+      await page.mouse.down({ clickCount: 2 })
+      await page.mouse.up({ clickCount: 2 })
       await texts(dialog().locator('[type=submit]')).toEqual(['Reset offsets'])
       await press('Cancel')
     }
     expect(await admin.fetchOffsets({ groupId: 'billing' })).toMatchObject([{ partitions }])
   })
 
-  test('a live tail marks where it was disconnected', async () => {
+  test('a live tail catches up after a lost connection, and marks what it skips', async () => {
+    const missing = async (...values: string[]): Promise<void> => {
+      // Ends the page's connections, as a proxy would.
+      await page.evaluate('window.stop()')
+      await page.getByText('The live tail lost its connection').waitFor()
+      await produce('clicks', ...values)
+      await page.locator('.card').getByRole('button', { name: 'Try again' }).press('Enter')
+      await page.getByText('Live', { exact: true }).waitFor()
+    }
+    const listed = page.locator('.card td.fill, .card .notice')
     await create('clicks')
     await open('topics/clicks?live=true')
     await page.getByText('Waiting for new messages').waitFor()
     await produce('clicks', 'first')
     await page.getByText('1 message received').waitFor()
-    // Ends the page's connections, as a proxy would.
-    await page.evaluate('window.stop()')
-    await page.getByText('The live tail lost its connection').waitFor()
-    await produce('clicks', 'missed')
-    await page.locator('.card').getByRole('button', { name: 'Try again' }).press('Enter')
-    await page.getByText('Live', { exact: true }).waitFor()
+    await missing('missed')
     await produce('clicks', 'last')
-    const gap = expect.stringContaining('are missing here')
-    await texts(page.locator('.card td.fill, .card .notice')).toEqual(['last', gap, 'first'])
+    await page.getByText('last', { exact: true }).waitFor()
+    expect(await listed.allTextContents()).toEqual(['last', 'missed', 'first'])
+    const many = Array.from({ length: 105 }, (_, i) => `m${i}`)
+    await missing(...many)
+    const gap = expect.stringContaining('missing here')
+    await texts(listed).toEqual([...many.slice(5).reverse(), gap, 'last', 'missed', 'first'])
   })
 
   test('a search that is too long is refused in plain words', async () => {
@@ -246,5 +258,20 @@ describe('a development cluster', () => {
     await texts(states).toEqual(['waits for a majority', 'down', 'down'])
     await press('Restart broker 3')
     await texts(states).toEqual(['running', 'down', 'running'])
+  })
+})
+
+describe('more brokers than voters', () => {
+  useCluster({ zones: 1, brokersPerZone: 7 })
+
+  test('a restarted broker waits for a majority of the voters, not of the brokers', async () => {
+    await Promise.all([1, 3, 4, 5].map(brokerId => cluster.kill(brokerId)))
+    await open('faults')
+    await press('Restart broker 1')
+    await texts(toast()).toEqual(['Restart broker 1: not finished yet'])
+    const state = page.locator('table[aria-label="Brokers"] .badge').first()
+    await state.getByText('waits for a majority').waitFor({ timeout: 20_000 })
+    await press('Restart broker 3')
+    await texts(state).toEqual(['running'])
   })
 })

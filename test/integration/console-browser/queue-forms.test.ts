@@ -85,6 +85,34 @@ test("a job's form does not accept an emptied field, which it could not apply", 
   expect((await queue.getJob('a'))?.opts?.priority).toBeUndefined()
 })
 
+test("a tenant's period and a job's timeout are durations", async () => {
+  await using queue = await kafka.queue('units')
+  await queue.add('job', 1, { jobId: 'a', timeout: 90_000 })
+  await open('units/jobs/a')
+  await press('Update')
+  expect(await dialog().locator('[name=timeout]').inputValue()).toBe('90s')
+  await send({ Timeout: 'soon' })
+  await shown('dialog .notice').toMatch(/timeout must be.*soon/)
+  expect(problems.splice(0)).toEqual(['400 POST queues/units/job'])
+  await send({ Timeout: '5m' })
+  await eventually(() => queue.getJob('a')).toMatchObject({ opts: { timeout: 300_000 } })
+  await open('units?tab=groups')
+  await submit('Set limits of a tenant', { Id: 'acme', 'Jobs per period': '5', Period: '1h' })
+  const { groups } = await queue.getGroups({ id: 'acme' })
+  expect(groups).toMatchObject([{ limiter: { max: 5, duration: 3_600_000 } }])
+})
+
+test('a mistyped limit is refused, and does not remove the limit', async () => {
+  await using queue = await kafka.queue('typo', { concurrency: 4 })
+  await open('typo?tab=settings')
+  await press('Change concurrency')
+  await send({ Jobs: '1..0' })
+  await shown('dialog .notice, .toast').toMatch(/concurrency/)
+  expect(await queue.getSettings()).toMatchObject({ concurrency: 4 })
+  await press('Cancel')
+  expect(problems.splice(0)).toEqual(['400 POST queues/typo/setting'])
+})
+
 test('cancelling a job that has just completed says so', async () => {
   await using queue = await kafka.queue('late')
   await queue.add('job', 1, { jobId: 'b', delay: 3_600_000 })
@@ -167,7 +195,7 @@ test('an empty signal needs consent, and the advice for a rejected one works', a
   await job().toMatchObject({ state: 'completed', result: { by: 'al' } })
 })
 
-test("a job's page counts the attempts of its steps", async () => {
+test("a job's page and the list count the attempts of its steps", async () => {
   await using queue = await kafka.queue('flaky', { attempts: 3, backoff: false })
   let calls = 0
   await using _worker = queue.worker((_job, { step }) =>
@@ -177,6 +205,9 @@ test("a job's page counts the attempts of its steps", async () => {
   await open('flaky/jobs/a')
   await shown().toMatch(/Attempts\s+3\b/)
   await rows('Steps').toEqual([expect.stringMatching(/\t3\t.*paid/s)])
+  await open('flaky?tab=completed')
+  await rows('Jobs').toHaveLength(1)
+  await shown('[aria-label="Jobs"] td.number').toBe('3')
 })
 
 test('retried jobs that die again return to the filtered list', async () => {

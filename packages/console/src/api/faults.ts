@@ -17,8 +17,7 @@ export interface LeaderChanges {
 
 export interface FaultyBroker {
   readonly brokerId: number
-  /** `waiting`: restarted, but not ready until more of the other brokers run. */
-  readonly state: 'running' | 'starting' | 'waiting' | 'paused' | 'down'
+  readonly state: 'running' | 'starting' | 'paused' | 'down'
   /** Whether the broker is cut off from the other brokers. Clients can still reach it. */
   readonly isIsolated: boolean
   /**

@@ -35,6 +35,8 @@ export interface ListedJob {
   readonly dataError: string | null
   readonly error: string | null
   readonly stack: string | null
+  /** The most attempts of any of its steps. */
+  readonly stepAttempts: number
   /** It is delayed by a `DelayedError`. */
   readonly isPutOff?: boolean | undefined
   /** The first steps that a suspended job waits for. */
@@ -132,6 +134,7 @@ export interface Step {
   readonly error?: string | undefined
   readonly stack?: string | undefined
   readonly errors?: readonly { readonly at: number; readonly error: string }[] | undefined
+  readonly attempts?: number | undefined
   readonly retryAt?: number | undefined
   /** It waits because of a `DelayedError`, and has no `error`. */
   readonly isPutOff?: boolean | undefined
@@ -165,7 +168,8 @@ export type JobRequest = { readonly id: string } & (
       readonly data?: string | undefined
       readonly priority?: number | undefined
       readonly attempts?: number | undefined
-      readonly timeout?: number | undefined
+      /** In ms, or a duration such as `30s`. */
+      readonly timeout?: number | string | undefined
       readonly runAt?: number | undefined
     }
 )
@@ -199,7 +203,7 @@ export interface JobGroup extends Limits {
 export interface JobGroupRequest {
   readonly id: string
   readonly concurrency?: Limits['concurrency'] | null
-  readonly limiter?: Limits['limiter'] | null
+  readonly limiter?: { readonly max: number; readonly duration: number | string } | false | null
   readonly paused?: boolean | undefined
 }
 

@@ -112,6 +112,8 @@ export interface TailEvents {
     readonly skipped: number
     /** As in `Messages`. It is updated every few seconds. */
     readonly heldBack?: string | undefined
+    /** As the query's `resume`, it starts a tail after this event. Missing if it is too long. */
+    readonly resume?: string | undefined
   }
   readonly end: { readonly stoppedBy: 'bytes' | 'time' }
   /**

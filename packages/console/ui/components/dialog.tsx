@@ -90,6 +90,10 @@ export function Dialog(props: DialogProps) {
             type="submit"
             class={isDestructive ? 'button destructive' : 'button primary'}
             aria-disabled={isBusy || !canSubmit}
+            // The first half of a double click may have opened this dialog, or its next step.
+            onClick={event => {
+              if (event.detail > 1) event.preventDefault()
+            }}
           >
             {isBusy ? `${action}…` : action}
           </button>

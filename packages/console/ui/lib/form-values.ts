@@ -14,6 +14,14 @@ export function numberField<Name extends string>(
   return text === '' ? {} : ({ [name]: Number(text) } as Record<Name, number>)
 }
 
+const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 })
+
+/** A duration without rounding, so that a field that is left alone keeps its value. */
+export function exact(ms = 0): string {
+  const [unit, size] = units.find(([, each]) => ms % each === 0) ?? ['ms', 1]
+  return ms > 0 ? `${ms / size}${unit}` : ''
+}
+
 /** Parses lines of `name=value`. `what` names the field in the error. */
 export function pairsOf(text: string, what: string): { name: string; value: string }[] {
   const lines = text.split(/\r?\n/).filter(line => line.trim() !== '')

@@ -49,19 +49,19 @@ const actions: Readonly<Record<FaultAction, { label: string; done: string; warni
 const stateTones = {
   running: 'good',
   starting: 'info',
-  waiting: 'warn',
   paused: 'warn',
   down: 'bad',
 } as const
 
-const columns: readonly Column<FaultyBroker>[] = [
+/** Only a majority of the voters elects a controller, and no start finishes without one. */
+const columnsOf = (lacksController: boolean): readonly Column<FaultyBroker>[] => [
   { title: 'Broker', cell: ({ brokerId }) => brokerId },
   {
     title: 'State',
     cell: ({ state, isIsolated }) => (
       <span class="chips">
         <Badge tone={stateTones[state]}>
-          {state === 'waiting' ? 'waits for a majority' : state}
+          {state === 'starting' && lacksController ? 'waits for a majority' : state}
         </Badge>
         {isIsolated && <Badge tone="warn">isolated</Badge>}
       </span>
@@ -90,7 +90,7 @@ export function FaultsScreen() {
 }
 
 function FaultControls() {
-  const health = useApi<Overview>(apiUrl('overview'), 2_000).data?.health
+  const { health, controllerId } = useApi<Overview>(apiUrl('overview'), 2_000).data ?? {}
   return (
     <>
       <Loaded from={useApi<Faults>(apiUrl('faults'), 2_000)}>
@@ -99,7 +99,7 @@ function FaultControls() {
             <Card title="Brokers">
               <Table
                 label="Brokers"
-                columns={columns}
+                columns={columnsOf(controllerId === null)}
                 rows={brokers}
                 rowKey={b => `${b.brokerId}`}
               />

@@ -32,6 +32,7 @@ export interface Listing extends Criteria {
   readonly order?: 'newest' | 'oldest' | undefined
   readonly limit: number
   readonly cursor?: string | undefined
+  readonly withSteps?: boolean | undefined
 }
 
 export interface SelectedPage<Data, Result> {
@@ -39,6 +40,7 @@ export interface SelectedPage<Data, Result> {
   readonly jobs: readonly (JobInfo<Data, Result> & {
     readonly ref?: string | undefined
     readonly bullmqOptions?: string
+    readonly steps?: JobQueries['list'][1]['items'][number]['steps']
   })[]
   readonly cursor: string | undefined
 }

@@ -46,7 +46,12 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
     const { state, order = 'newest', limit, cursor } = listing
     checkCriteria(listing)
     const snapshot = snapshotOf(listing)
-    const parts = ['data', 'result', 'progress'] as const
+    const parts = [
+      'data',
+      'result',
+      'progress',
+      ...(listing.withSteps ? (['steps'] as const) : []),
+    ] as const
     const page = await this.#reader.list(
       { state, order, parts, limit, cursor },
       {
@@ -59,8 +64,13 @@ export class StoreSelector<Data, Result> implements JobSelector<Data, Result> {
     const jobs = page.items.map(job => {
       const { partition, number } = job
       const ref = number !== undefined ? refOf(partition, number) : undefined
-      const { bullmqOptions } = job
-      return { ...format.info(job), ref, ...(bullmqOptions && { bullmqOptions }) }
+      const { bullmqOptions, steps } = job
+      return {
+        ...format.info(job),
+        ref,
+        ...(bullmqOptions && { bullmqOptions }),
+        ...(steps && { steps }),
+      }
     })
     return { jobs, cursor: page.cursor }
   }

@@ -211,7 +211,7 @@ export async function readRecord(
 export async function* readTail(
   context: RequestContext,
   name: string,
-  query: RangeQuery & View,
+  query: RangeQuery & View & { readonly resume?: string | undefined },
 ): AsyncGenerator<TailEvent, void> {
   const { clock, call } = context
   const { partitions } = await topicOf(context, name)
@@ -238,6 +238,7 @@ export async function* readTail(
     signal: call.signal,
     maxBytes: tailBytes,
     partitions: partitions.length,
+    resume: query.resume,
     ranges: async () => (await rangesOf(context, await topicOf(context, name), query)).ranges,
     heldBack: async () => heldBackOf(context, await topicOf(context, name), query),
     newest,

@@ -17,6 +17,8 @@ export interface Tail {
   readonly maxBytes: number
   /** The number of partitions when the tail starts. */
   readonly partitions: number
+  /** From the last event of an earlier tail: `partition:offset` pairs, separated by commas. */
+  readonly resume: string | undefined
   /** The current offsets of the partitions that have a leader. */
   readonly ranges: () => Promise<readonly Range[]>
   readonly heldBack: () => Promise<string | undefined>
@@ -42,10 +44,16 @@ export const maxItemsPerEvent = 100
 /** An idle stream sends an empty event this often, because proxies close silent connections. */
 const heartbeatMs = 5_000
 
+/** `resume` has to fit in a URL, also behind a proxy. */
+export const maxResumeChars = 2_000
+
 export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
   const { view, clock, signal } = tail
-  const first = await tail.ranges()
-  const positions = new Map(first.map(({ partition, end }) => [partition, end]))
+  const positions = new Map(
+    tail.resume?.split(',').map(pair => pair.split(':').map(Number) as [number, number]) ??
+      (await tail.ranges()).map(({ partition, end }) => [partition, end]),
+  )
+  const unread = tail.resume === undefined ? tail.partitions : 0
   const scanned = { records: 0, bytes: 0 }
   let skipped = 0
   let items: Message[] = []
@@ -59,15 +67,19 @@ export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
       heartbeatAtMs = clock.monotonicMs()
     }
     if (items.length > 0 || isHeartbeatDue) {
-      yield { name: 'messages', data: { items, scanned: { ...scanned }, skipped, heldBack } }
+      const text = [...positions].map(pair => pair.join(':')).join()
+      const resume = (text.length <= maxResumeChars && text) || undefined
+      const data = { items, scanned: { ...scanned }, skipped, heldBack, resume }
+      yield { name: 'messages', data }
     }
     if (scanned.bytes >= tail.maxBytes) break
     await clock.sleep(waitMs, signal)
     const startMs = clock.monotonicMs()
     const ranges = (await tail.ranges()).flatMap(({ partition, start, end }) => {
       // A partition has no position yet if it had no leader when the tail started, or if it was
-      // added later. In the first case, read from its end; in the second, from its start.
-      const position = positions.get(partition) ?? (partition < tail.partitions ? end : start)
+      // added later. In the first case, read from its end; in the second, from its start. A resumed
+      // tail cannot tell which it is, so it reads from the start.
+      const position = positions.get(partition) ?? (partition < unread ? end : start)
       positions.set(partition, end)
       if (position < end) skipped += Math.max(0, start - position)
       return position < end ? [{ partition, start: Math.max(start, position), end }] : []

@@ -113,10 +113,9 @@ class Injector {
   get brokers(): FaultyBroker[] {
     const running = new Set(this.#cluster.brokers.map(({ brokerId }) => brokerId))
     const canPause = !isInline(this.#cluster)
-    const starting = running.size * 2 > this.#cluster.brokerIds.length ? 'starting' : 'waiting'
     return this.#cluster.brokerIds.map(brokerId => {
       if (!running.has(brokerId)) this.#paused.delete(brokerId)
-      const up = this.#busy.get(brokerId)?.action === 'restart' ? starting : 'running'
+      const up = this.#busy.get(brokerId)?.action === 'restart' ? 'starting' : 'running'
       const state = running.has(brokerId) ? (this.#paused.has(brokerId) ? 'paused' : up) : 'down'
       const isIsolated = this.#cluster.faults.of(brokerId).link.isCut
       const possible: Record<FaultAction, boolean> = {

@@ -1,6 +1,6 @@
 // The HTTP routes that find and change the jobs and groups of a job store.
 
-import type { JobDetails, JobInfo, Queue, StepInfo } from '@klamm/client'
+import type { Duration, JobDetails, JobInfo, Queue, StepInfo } from '@klamm/client'
 import { typedJson } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
 import { readFlow } from '@klamm/inspect/state/flow'
@@ -50,6 +50,8 @@ const id = z
   .max(4 * jobLimits.labelLength)
 const cursor = z.string().optional()
 const integer = z.number().int().optional()
+/** The client parses and checks it. */
+const duration = z.union([z.number(), z.string()]) as z.ZodType<Duration>
 
 const searchQuery = {
   ...filterFields,
@@ -75,7 +77,7 @@ const jobBody = z.discriminatedUnion('action', [
     data: z.string().optional(),
     priority: integer,
     attempts: integer,
-    timeout: integer,
+    timeout: duration.optional(),
     runAt: integer,
   }),
 ])
@@ -88,7 +90,7 @@ const drainBody = z.strictObject({
   group: label.optional(),
 })
 
-const rate = z.strictObject({ max: z.number(), duration: z.number() })
+const rate = z.strictObject({ max: z.number(), duration })
 const groupBody = z.strictObject({
   id: label,
   concurrency: z.union([z.number(), z.literal(false)]).nullish(),
@@ -109,7 +111,7 @@ export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
     return c.json(found)
   })
   .get('/queues/:name/search', async c => {
-    const filter = queueQueryOf(c, searchQuery)
+    const filter = { ...queueQueryOf(c, searchQuery), withSteps: true }
     const hasTime = stepTimer(c)
     const { jobs, cursor = null } = await withQueue(c, queue => searchJobs(queue, filter, hasTime))
     return c.json({
@@ -210,7 +212,16 @@ function refusal(...args: Parameters<typeof refusalText>): ApiError {
   return new ApiError(args[3] === undefined ? 'NOT_FOUND' : 'CONFLICT', refusalText(...args))
 }
 
-function listedJobOf(job: JobInfo<JobData, JobData>): ListedJob {
+type Tried = Pick<StepInfo, 'error' | 'errors'>
+
+/** At least this many, because only the last 10 failures are kept. */
+function attemptsOf({ errors = [], error }: Tried): number {
+  return errors.length + Number(error === undefined)
+}
+
+function listedJobOf(
+  job: JobInfo<JobData, JobData> & { steps?: readonly Tried[] | undefined },
+): ListedJob {
   const { id, name, state, attemptsMade, addedAt } = job
   const { worker = null, data = null, dataError = null, error = null, stack = null } = job
   return {
@@ -219,6 +230,7 @@ function listedJobOf(job: JobInfo<JobData, JobData>): ListedJob {
     priority: job.opts?.priority ?? 0,
     time: timeOfState(job),
     isPutOff: job.isPutOff,
+    stepAttempts: Math.max(0, ...(job.steps ?? []).map(attemptsOf)),
     waitsFor: job.waitsFor?.map(stepOf),
   }
 }
@@ -254,6 +266,10 @@ function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output' |
           },
     headers: headers.length > 0 ? dataOfValue(Object.fromEntries(headers)) : null,
     progress: dataOfValue(job.progress),
-    steps: job.steps.map(step => ({ ...stepOf(step), value: dataOfValue(step.value) })),
+    steps: job.steps.map(step => ({
+      ...stepOf(step),
+      attempts: attemptsOf(step),
+      value: dataOfValue(step.value),
+    })),
   }
 }

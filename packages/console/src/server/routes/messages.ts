@@ -18,6 +18,7 @@ import { exportStream } from '../messages/export.ts'
 import { encode } from '../messages/payload.ts'
 import { readAll, readPage, readRecord, readTail, withDecoder } from '../messages/read.ts'
 import { encodeWithSchema } from '../messages/schema-input.ts'
+import { maxResumeChars } from '../messages/tail.ts'
 import {
   detailCharLimits,
   filtersSchema,
@@ -33,7 +34,7 @@ const format = z.enum(['auto', ...formats]).default('auto')
 const formatQuery = z.object({ keyFormat: format, valueFormat: format })
 const partition = integerParameter(0, 2 ** 31 - 1)
 
-const tailQuery = formatQuery.extend({
+const selectionQuery = formatQuery.extend({
   partition: partition.optional(),
   search: z.string().max(maxFilterChars).optional(),
   filters: z
@@ -44,7 +45,15 @@ const tailQuery = formatQuery.extend({
   uncommitted: flagParameter,
 })
 
-const messagesQuery = tailQuery
+const tailQuery = selectionQuery.extend({
+  resume: z
+    .string()
+    .max(maxResumeChars)
+    .regex(/^\d{1,9}:\d{1,15}(?:,\d{1,9}:\d{1,15})*$/)
+    .optional(),
+})
+
+const messagesQuery = selectionQuery
   .extend({
     from: z.enum(['newest', 'oldest', 'offset', 'time']).default('newest'),
     offset: integerParameter(0).optional(),

@@ -25,10 +25,15 @@ interface TailState {
   readonly rows: readonly Message[]
   readonly received: number
   readonly skipped: number
-  /** The value of `received` at each restart, newest first. A restart does not catch up. */
+  /** The value of `received` wherever messages may be missing, newest first. */
   readonly gaps: readonly number[]
+  readonly resume?: string | undefined
   readonly heldBack?: string | undefined
   readonly status: 'connecting' | 'live' | TailEvents['end']['stoppedBy'] | Error
+}
+
+function withGap({ gaps, received }: TailState): number[] {
+  return [...new Set([received, ...gaps])].slice(0, maxRows)
 }
 
 function useTail(url: string): { state: TailState; restart: () => void } {
@@ -41,7 +46,8 @@ function useTail(url: string): { state: TailState; restart: () => void } {
   })
   const [attempt, setAttempt] = useState(0)
   useEffect(() => {
-    const source = new EventSource(withKey(url))
+    const from = state.resume ? `${url.includes('?') ? '&' : '?'}resume=${state.resume}` : ''
+    const source = new EventSource(withKey(url + from))
     // Each new stream counts skipped messages from zero, so add the count of earlier streams.
     const skippedBefore = state.skipped
     const on = <Name extends keyof TailEvents>(
@@ -60,9 +66,10 @@ function useTail(url: string): { state: TailState; restart: () => void } {
       clearTimeout(timer)
       timer = watch()
     })
-    on('messages', ({ items, skipped, heldBack }) =>
+    on('messages', ({ items, skipped, heldBack, resume }) =>
       setState(last => ({
-        ...last,
+        gaps: skippedBefore + skipped > last.skipped ? withGap(last) : last.gaps,
+        resume,
         rows: [...items.toReversed(), ...last.rows].slice(0, maxRows),
         received: last.received + items.length,
         skipped: skippedBefore + skipped,
@@ -82,10 +89,11 @@ function useTail(url: string): { state: TailState; restart: () => void } {
     }
   }, [url, attempt])
   const restart = (): void => {
-    setState(last => {
-      const gaps = [...new Set([last.received, ...last.gaps])].slice(0, maxRows)
-      return { ...last, gaps, status: 'connecting' }
-    })
+    setState(last => ({
+      ...last,
+      gaps: last.resume ? last.gaps : withGap(last),
+      status: 'connecting',
+    }))
     setAttempt(attempt + 1)
   }
   return { state, restart }
@@ -149,8 +157,7 @@ function Rows({ topic, state: { rows, received, gaps } }: { topic: string; state
       <Fragment key={gaps[i] ?? 'first'}>
         {i > 0 && (
           <Notice tone="warn">
-            Any messages that arrived while the live tail was stopped are missing here. Leave the
-            live tail to see them.
+            Messages may be missing here. Leave the live tail to see them.
           </Notice>
         )}
         {messages.length > 0 && <MessageTable topic={topic} messages={messages} />}

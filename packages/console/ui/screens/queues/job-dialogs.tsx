@@ -8,7 +8,7 @@ import { Checkbox, Input, TextArea } from '../../components/fields.tsx'
 import { Notice } from '../../components/states.tsx'
 import { Plain, Strong } from '../../components/text.tsx'
 import { change, queueUrl, request } from '../../lib/api.ts'
-import { textOf } from '../../lib/form-values.ts'
+import { exact, textOf } from '../../lib/form-values.ts'
 import { count, dateTime } from '../../lib/format.ts'
 import { isJson } from '../../lib/payload-text.ts'
 import { href } from '../../lib/route.ts'
@@ -143,7 +143,7 @@ export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
     data: isEditable ? data.text.replace(/\r\n?/g, '\n') : '',
     priority: `${job.priority}`,
     attempts: `${options.attempts ?? ''}`,
-    timeout: `${options.timeout ?? ''}`,
+    timeout: exact(options.timeout),
     runAt: state === 'delayed' ? dateTime(job.time).replace(' ', 'T') : '',
   }
   const update = async (form: FormData): Promise<string> => {
@@ -160,7 +160,7 @@ export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
       data: payload,
       priority: changed('priority'),
       attempts: changed('attempts'),
-      timeout: changed('timeout'),
+      timeout: text('timeout') === before.timeout ? undefined : text('timeout'),
       runAt: changed('runAt', Date.parse),
     }
     if (Object.values(changes).every(value => value === undefined)) return 'Nothing was changed'
@@ -182,7 +182,12 @@ export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
       {job.bullmq === undefined && (
         <>
           <Input label="Attempts" placeholder="As the queue" min={1} {...number('attempts')} />
-          <Input label="Timeout in ms" placeholder="As the worker" min={1} {...number('timeout')} />
+          <Input
+            label="Timeout"
+            placeholder="As the worker"
+            hint="Such as 30s or 5m."
+            {...field('timeout')}
+          />
         </>
       )}
       {(state === 'waiting' || state === 'delayed') && (

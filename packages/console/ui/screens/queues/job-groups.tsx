@@ -11,7 +11,7 @@ import { Empty } from '../../components/states.tsx'
 import { actionsColumn, type Column } from '../../components/table.tsx'
 import { Plain, Strong, TextLink } from '../../components/text.tsx'
 import { change, queueUrl } from '../../lib/api.ts'
-import { textOf } from '../../lib/form-values.ts'
+import { exact, textOf } from '../../lib/form-values.ts'
 import { count, dash } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
 import { useRoute } from '../../lib/router.ts'
@@ -147,7 +147,7 @@ function GroupDialog({ queue, group }: { queue: string; group?: JobGroup }) {
   const before = {
     concurrency: concurrency === undefined ? '' : `${concurrency || 0}`,
     max: limiter === undefined ? '' : `${limiter ? limiter.max : 0}`,
-    duration: `${limiter ? limiter.duration : 1_000}`,
+    duration: exact(limiter ? limiter.duration : 1_000),
   }
   const save = async (form: FormData): Promise<string> => {
     const isSame = (name: keyof typeof before): boolean => textOf(form, name) === before[name]
@@ -158,7 +158,7 @@ function GroupDialog({ queue, group }: { queue: string; group?: JobGroup }) {
       throw new Error('A period needs a number of jobs.')
     }
     const rate: JobGroupRequest['limiter'] =
-      typeof max === 'number' ? { max, duration: Number(form.get('duration')) } : max
+      typeof max === 'number' ? { max, duration: textOf(form, 'duration') } : max
     const changes: Omit<JobGroupRequest, 'id'> = {
       ...(status !== '' && { paused: status === 'paused' }),
       ...(!isSame('concurrency') && { concurrency: limit('concurrency') }),
@@ -183,7 +183,7 @@ function GroupDialog({ queue, group }: { queue: string; group?: JobGroup }) {
       <Select label="Status" name="status" options={{ '': 'Unchanged', ...statuses }} />
       <Input label="Concurrency" {...limit} {...field('concurrency')} />
       <Input label="Jobs per period" {...limit} {...field('max')} />
-      <Input label="Period in ms" min={1} required {...field('duration')} />
+      <Input label="Period" hint="Such as 1s or 5m." required {...field('duration')} type="text" />
     </Dialog>
   )
 }

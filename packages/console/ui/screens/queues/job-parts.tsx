@@ -41,10 +41,15 @@ export function isFailing(job: ListedJob): boolean {
   return job.error !== null && (isFinished(job) || job.attemptsMade > 0)
 }
 
-/** `attemptsMade` counts the failed attempts, and only in BullMQ also the successful one. */
-export function attemptsOf({ state, attemptsMade }: ListedJob, isBullmq = false): number {
+/**
+ * `attemptsMade` counts the failed attempts, and only in BullMQ also the successful one. It starts
+ * again with each step that succeeds.
+ */
+export function attemptsOf(job: ListedJob, isBullmq = false): number {
+  const { state, attemptsMade, stepAttempts } = job
   const isUnderWay = state === 'active' || state === 'suspended'
-  return attemptsMade + Number(isUnderWay || (state === 'completed' && !isBullmq))
+  const own = attemptsMade + Number(isUnderWay || (state === 'completed' && !isBullmq))
+  return Math.max(own, stepAttempts)
 }
 
 const waitTexts = { sleep: 'sleep', event: 'event', invoke: 'child', run: 'retry of' }

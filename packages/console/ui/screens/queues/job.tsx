@@ -33,7 +33,7 @@ import {
 } from './job-parts.tsx'
 import { AddedJobs } from './linked-jobs.tsx'
 import { backoffText } from './settings.tsx'
-import { StepTimeline, stepAttempts } from './step-timeline.tsx'
+import { StepTimeline } from './step-timeline.tsx'
 import { EventLink } from './subscription.tsx'
 
 export function JobScreen({ queue, id }: { queue: string; id: string }) {
@@ -143,8 +143,7 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
     'Added at': timestamp(job.addedAt),
     'Started at': startedAt !== null && timestamp(startedAt),
     [time]: timestamp(job.time),
-    // A job's own count starts again with each step that succeeds.
-    Attempts: count(Math.max(attemptsOf(job, !!job.bullmq), ...job.steps.map(stepAttempts))),
+    Attempts: count(attemptsOf(job, !!job.bullmq)),
     'Attempts allowed': options.attempts !== undefined && count(options.attempts),
     Priority: count(job.priority),
     'Back-off': options.backoff !== undefined && backoffText(options.backoff),

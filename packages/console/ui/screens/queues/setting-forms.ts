@@ -2,6 +2,7 @@
 // values, and parses durations.
 
 import type { Limits, QueueSettings } from '../../../src/api/queues.ts'
+import { exact } from '../../lib/form-values.ts'
 
 export interface SettingForm {
   /** The text of each field, by its label. Takes the values of its own settings. */
@@ -10,16 +11,8 @@ export interface SettingForm {
   readonly hint?: string
 }
 
-const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 })
-
-/** Without rounding, so that a field that is left alone keeps its value. */
-function exact(ms = 0): string {
-  const [unit, size] = units.find(([, each]) => ms % each === 0) ?? ['ms', 1]
-  return ms > 0 ? `${ms / size}${unit}` : ''
-}
-
 /** Other text is sent as it is, so that the error can quote it. */
-const numeric = (text: string): number | string => (/^[\d.]+$/.test(text) ? Number(text) : text)
+const numeric = (text: string): number | string => (/^\d*\.?\d+$/.test(text) ? Number(text) : text)
 
 export const numberForm: SettingForm = {
   fields: (value: number) => ({ Number: `${value}` }),

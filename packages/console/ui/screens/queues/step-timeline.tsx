@@ -61,15 +61,8 @@ export function StepTimeline({ job }: { job: JobDetail }) {
   )
 }
 
-/** At least this many, because only the last 10 failures are kept. */
-export function stepAttempts({ errors = [], error, isPutOff }: Step): number {
-  return errors.length + Number(error === undefined && !isPutOff)
-}
-
-function attemptsText(step: Step): string {
-  return step.kind === 'run'
-    ? `${stepAttempts(step)}${step.errors?.length === 10 ? '+' : ''}`
-    : dash
+function attemptsText({ kind, attempts, errors }: Step): string {
+  return kind === 'run' ? `${attempts}${errors?.length === 10 ? '+' : ''}` : dash
 }
 
 function toneOf({ error, endedAt, kind }: Step): Tone {
