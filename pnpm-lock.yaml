@@ -456,6 +456,9 @@ importers:
       '@klamm/protocol':
         specifier: workspace:^
         version: link:../protocol
+      hono:
+        specifier: 4.13.19
+        version: 4.13.19
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -474,9 +477,6 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../cluster
-      '@klamm/http':
-        specifier: workspace:^
-        version: link:../http
       '@klamm/inspect':
         specifier: workspace:^
         version: link:../inspect
@@ -508,18 +508,6 @@ importers:
       uplot:
         specifier: 1.6.32
         version: 1.6.32
-
-  packages/http:
-    dependencies:
-      '@klamm/base':
-        specifier: workspace:^
-        version: link:../base
-      '@klamm/client':
-        specifier: workspace:^
-        version: link:../client
-      hono:
-        specifier: 4.13.19
-        version: 4.13.19
 
   packages/inspect:
     dependencies:
@@ -749,9 +737,6 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../cluster
-      '@klamm/http':
-        specifier: workspace:^
-        version: link:../http
       '@klamm/node':
         specifier: workspace:^
         version: link:../node

@@ -29,7 +29,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'node/src':
     'config directory security objects metrics registry-listener run settings peers join host',
   'cluster/src': `directory members.ts reassignment faults clients auto-restart launch service
-    cluster.ts snapshots.ts start-cluster.ts`,
+    cluster.ts snapshots.ts start-cluster.ts http`,
   'provision/src': `plan stored-configs.ts spec.ts state-file.ts state.ts handover supervisor
     control.ts supervisor-main.ts`,
   'testing/src': 'simulation check-handler check-deploy test-cluster find-bugs',

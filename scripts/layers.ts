@@ -1,6 +1,6 @@
 // Checks the import rules. A package imports only from the layers below it:
 //
-//   base ← protocol, raft, schemas ← broker, client ← inspect, http ← node ← cluster
+//   base ← protocol, raft, schemas ← broker, client ← inspect ← node ← cluster
 //   ← provision, testing ← msk, console ← cli, library
 //   sim: base, protocol;  examples: only the package `klamm`
 //
@@ -24,12 +24,11 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
   broker: ['base', 'protocol', 'raft', 'schemas'],
   client: ['base', 'protocol', 'schemas'],
   inspect: ['base', 'protocol', 'client'],
-  http: ['base', 'client'],
   node: ['base', 'protocol', 'raft', 'broker', 'inspect'],
   cluster: ['base', 'protocol', 'broker', 'client', 'node'],
   provision: ['base', 'protocol', 'broker', 'client', 'node', 'cluster'],
-  testing: ['base', 'protocol', 'broker', 'client', 'http', 'node', 'cluster', 'sim'],
-  console: ['base', 'protocol', 'client', 'inspect', 'http', 'cluster'],
+  testing: ['base', 'protocol', 'broker', 'client', 'node', 'cluster', 'sim'],
+  console: ['base', 'protocol', 'client', 'inspect', 'cluster'],
   msk: ['base', 'node', 'provision'],
   cli: [
     'base',
@@ -211,7 +210,7 @@ const nodeImporters: readonly Permission[] = [
   },
   { files: ['packages/testing/src/find-bugs/*'], why: "a service's real processes and sockets" },
   { files: ['packages/testing/src/check-deploy/sample-file.ts'], why: 'sample files' },
-  { files: ['packages/http/src/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
+  { files: ['packages/cluster/src/http/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
   {
     files: ['packages/node/src/registry-listener/*'],
     why: 'the HTTP server of the schema registry',

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { startTestCluster, type TestCluster } from 'klamm/testing'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { z } from 'zod'
-import { maxBodyBytes } from '../../../packages/http/src/body.ts'
+import { maxBodyBytes } from '../../../packages/cluster/src/http/json-api.ts'
 import {
   maxHealedFaults,
   maxSnapshots,

@@ -1,8 +1,8 @@
 // Middleware that protects the console from other web pages and enforces read-only mode.
 
 import { hostNameOf, isLoopback } from '@klamm/base/node'
-import { ApiError } from '@klamm/http/errors'
-import { hostOf } from '@klamm/http/host'
+import { hostOf } from '@klamm/cluster/http/access'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { MiddlewareHandler } from 'hono'
 
 const contentSecurityPolicy = [

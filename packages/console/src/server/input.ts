@@ -1,8 +1,7 @@
 // Reads and validates the query and the body of a request. Invalid input is rejected with the error
 // code INVALID_REQUEST.
 
-import { parseJson, readBody } from '@klamm/http/body'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError, parseJson, readBody } from '@klamm/cluster/http/json-api'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import { keyParameter } from './sessions.ts'

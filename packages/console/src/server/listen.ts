@@ -2,7 +2,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import { isLoopback } from '@klamm/base/node'
-import { listen } from '@klamm/http/listen'
+import { listen } from '@klamm/cluster/http/listen'
 import { createConsole } from './console.ts'
 import { type ConsoleOptions, settingsOf } from './options.ts'
 

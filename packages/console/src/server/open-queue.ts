@@ -3,7 +3,7 @@
 import { Buffer, isUtf8 } from 'node:buffer'
 import type { Queue, Serde } from '@klamm/client'
 import { exactJson, QueueInspector } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { jobLimits } from '@klamm/protocol/jobs'
 import type { Context, MiddlewareHandler } from 'hono'
 import { z } from 'zod'

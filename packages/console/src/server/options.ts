@@ -6,7 +6,7 @@ import { unknownOptionText } from '@klamm/base/options'
 import type { Kafka, KafkaOptions, PasswordSasl } from '@klamm/client'
 import type { SchemaRegistryAuth, SchemaRegistryOptions } from '@klamm/client/schema-registry'
 import type { Cluster, ServiceBroker } from '@klamm/cluster'
-import { checkToken, newToken } from '@klamm/http/token'
+import { checkToken, newToken } from '@klamm/cluster/http/access'
 
 /** Set one of `broker`, `cluster` and `kafka`. */
 export interface ConsoleOptions {

@@ -7,7 +7,7 @@
 
 import { waitAtMost } from '@klamm/base/env'
 import { KafkaError } from '@klamm/client'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { CallOptions, UserContext } from './context.ts'
 
 const maxAgeMs = 2_000

@@ -1,6 +1,6 @@
 // Searches, sorts and pages a list according to the query parameters of `PageQuery`.
 
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import type { Page } from '../api/common.ts'

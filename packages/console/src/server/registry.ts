@@ -3,7 +3,7 @@
 
 import { RecordDecoder } from '@klamm/client/internal/schema-registry'
 import { SchemaRegistry, SchemaRegistryError } from '@klamm/client/schema-registry'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { UserContext } from './context.ts'
 import { callTimeoutMs } from './limits.ts'
 

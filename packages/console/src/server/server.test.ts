@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { createServer, request as httpRequest, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { maxBodyBytes } from '@klamm/http/body'
+import { maxBodyBytes } from '@klamm/cluster/http/json-api'
 import { startTestCluster, type TestCluster } from '@klamm/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { Message, Messages } from '../api/messages.ts'

@@ -8,9 +8,8 @@
 
 import type { Clock, Timer } from '@klamm/base/env'
 import { Kafka, KafkaError, type KafkaOptions, type PasswordSasl } from '@klamm/client'
-import { ApiError } from '@klamm/http/errors'
-import { hostOf } from '@klamm/http/host'
-import { hashOf, isSame, newToken } from '@klamm/http/token'
+import { hashOf, hostOf, isSame, newToken } from '@klamm/cluster/http/access'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { Context } from 'hono'
 import { getCookie, setCookie } from 'hono/cookie'
 import type { KeyParameter } from '../api/session.ts'

@@ -1,6 +1,6 @@
 // Limits how many requests of one kind are in progress. Further ones are refused, not queued.
 
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 
 export class Slots {
   readonly #refusal: string

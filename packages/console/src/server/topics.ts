@@ -2,7 +2,7 @@
 
 import type { Admin, OffsetSpec } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { QueueTopics } from '@klamm/inspect/state/queue-topics'
 import { DescribeLogDirs, type DescribeLogDirsResponse } from '@klamm/protocol'
 import type { CallOptions, RequestContext, UserContext } from './context.ts'

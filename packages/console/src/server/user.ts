@@ -4,7 +4,7 @@
 import type { Clock, Timer } from '@klamm/base/env'
 import type { Kafka } from '@klamm/client'
 import { Admin } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { CallOptions, UserContext } from './context.ts'
 import { callTimeoutMs, idleMs, maxCacheEntries } from './limits.ts'
 

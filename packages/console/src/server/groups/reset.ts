@@ -1,7 +1,7 @@
 // Previews and applies a reset of a group's offsets in one topic, or deletes them.
 
 import type { Admin } from '@klamm/client'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { type AnyGroup, fetchPositions, keyOf } from '@klamm/inspect/state/groups'
 import type { PartitionReset, ResetPreview } from '../../api/groups.ts'
 import type { CallOptions } from '../context.ts'

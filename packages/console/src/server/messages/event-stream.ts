@@ -4,7 +4,7 @@
 import { Buffer } from 'node:buffer'
 import type { UnderlyingSource } from 'node:stream/web'
 import { type Clock, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
-import { failureOf } from '@klamm/http/errors'
+import { failureOf } from '@klamm/cluster/http/json-api'
 import type { TailEvent } from './tail.ts'
 
 export interface EventStream {

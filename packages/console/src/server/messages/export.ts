@@ -3,7 +3,7 @@
 
 import { Buffer } from 'node:buffer'
 import { type Clock, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
-import { failureOf } from '@klamm/http/errors'
+import { failureOf } from '@klamm/cluster/http/json-api'
 import type { ExportedRecord, Payload } from '../../api/messages.ts'
 import { Pacer } from './pacer.ts'
 import type { MarkedRecord } from './partition-scan.ts'

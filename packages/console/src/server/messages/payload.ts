@@ -2,7 +2,7 @@
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import { parseText } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { Format, Payload, PlainPayloadInput } from '../../api/messages.ts'
 import type { Decoding } from './decoder.ts'
 import { msgpackAsJson, msgpackOf } from './msgpack.ts'

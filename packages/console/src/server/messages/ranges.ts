@@ -2,7 +2,7 @@
 
 import type { OffsetSpec } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { RequestContext } from '../context.ts'
 import { rethrowUnlessPartitionError } from './search.ts'
 

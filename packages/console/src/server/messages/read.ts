@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto'
 import type { TopicInfo } from '@klamm/client/internal'
-import { ApiError, isDenied } from '@klamm/http/errors'
+import { ApiError, isDenied } from '@klamm/cluster/http/json-api'
 import { fetcherOf } from '@klamm/inspect/state/fetch'
 import { countHeldBack, heldBackText } from '@klamm/inspect/state/record-counts'
 import type { Messages } from '../../api/messages.ts'

@@ -7,7 +7,7 @@ import {
   type RecordEncoder,
   type SchemaChoice,
 } from '@klamm/client/internal/schema-registry'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { SchemaPayloadInput } from '../../api/messages.ts'
 import type { RequestContext } from '../context.ts'
 import { asApiError, requiredRegistry } from '../registry.ts'

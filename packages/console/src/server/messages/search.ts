@@ -3,7 +3,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { KafkaError } from '@klamm/client'
-import { isDenied } from '@klamm/http/errors'
+import { isDenied } from '@klamm/cluster/http/json-api'
 import type { FetchAll } from '@klamm/inspect/state/fetch'
 import type { Messages, Scanned } from '../../api/messages.ts'
 import { ignoreKafkaError } from '../errors.ts'

@@ -2,7 +2,7 @@
 
 import { runInNewContext } from 'node:vm'
 import type { Clock } from '@klamm/base/env'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 
 /** Far below a broker's session timeout. */
 const maxRunMs = 250

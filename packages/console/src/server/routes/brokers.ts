@@ -1,7 +1,7 @@
 // The page of a broker: its disks, replicas and configs.
 
 import { errorOf } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { keyOf } from '@klamm/inspect/state/groups'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'

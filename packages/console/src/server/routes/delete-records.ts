@@ -1,7 +1,7 @@
 // Deletes the oldest records of a topic in two steps: a preview finds the offsets, and the request
 // names them, so records that arrive in between are kept.
 
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { checkTopicChange } from '@klamm/inspect/state/managed-topics'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'

@@ -2,7 +2,7 @@
 
 import { type Logger, waitAtMost } from '@klamm/base/env'
 import type { Cluster, Fault } from '@klamm/cluster'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type {

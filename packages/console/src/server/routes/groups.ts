@@ -3,7 +3,7 @@
 
 import { type GroupOverview, KafkaError } from '@klamm/client'
 import { queueNameOf } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import {
   type AnyGroup,
   fetchPositions,

@@ -2,7 +2,7 @@
 
 import type { Duration, JobDetails, JobInfo, Queue, StepInfo } from '@klamm/client'
 import { typedJson } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { readFlow } from '@klamm/inspect/state/flow'
 import { refusalText, searchJobs, timeOfState } from '@klamm/inspect/state/job-search'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'

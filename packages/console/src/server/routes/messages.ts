@@ -1,8 +1,7 @@
 // Reading, searching, tailing, exporting, downloading and producing records.
 
 import type { Logger } from '@klamm/base/env'
-import { parseJson } from '@klamm/http/body'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError, parseJson } from '@klamm/cluster/http/json-api'
 import { checkTopicChange } from '@klamm/inspect/state/managed-topics'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'

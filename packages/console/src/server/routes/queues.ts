@@ -3,7 +3,7 @@
 
 import { KafkaError, type Queue, type SettingInfo, type StoredJob } from '@klamm/client'
 import { overridable, QueueInspector } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { describeStuck } from '@klamm/inspect/state/core/stuck-text'
 import { readLastFailure } from '@klamm/inspect/state/last-failure'

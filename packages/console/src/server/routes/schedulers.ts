@@ -2,7 +2,7 @@
 
 import type { JobScheduler } from '@klamm/client'
 import type { QueueInspector } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { describeJobs } from '@klamm/inspect/state/stores'
 import { Hono } from 'hono'
 import { z } from 'zod'

@@ -1,7 +1,7 @@
 // The subjects and versions of the schema registry.
 
 import type { SchemaRegistry } from '@klamm/client/schema-registry'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { Hono } from 'hono'
 import { z } from 'zod'

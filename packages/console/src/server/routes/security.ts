@@ -1,7 +1,7 @@
 // SCRAM users and ACLs.
 
 import { aclOperations, KafkaError } from '@klamm/client'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { isKlammCluster } from '@klamm/inspect'
 import { Hono } from 'hono'
 import { z } from 'zod'

@@ -1,7 +1,7 @@
 // The session routes. Only these work without a session, and only these accept methods other than
 // GET in read-only mode.
 
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type { NewSession, Session, SessionRequest } from '../../api/session.ts'

@@ -3,8 +3,8 @@
 
 import type { BrokerDescription } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { planMoves } from '@klamm/cluster/internal/reassignment/plan-moves'
-import { ApiError } from '@klamm/http/errors'
 import { counted } from '@klamm/inspect/state/core/counts'
 import { Hono } from 'hono'
 import { z } from 'zod'

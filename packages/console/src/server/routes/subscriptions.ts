@@ -6,7 +6,7 @@ import {
   settlePassedOver,
   subscriptionPositionAt,
 } from '@klamm/client/internal'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { readSubscriptions } from '@klamm/inspect/state/subscriptions'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { type Context, Hono } from 'hono'

@@ -3,10 +3,8 @@
 
 import { Deadline, type Logger, TimeoutError, untilAborted } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
-import { parseJson, readBody } from '@klamm/http/body'
-import { ApiError, failureOf } from '@klamm/http/errors'
-import { checkHost } from '@klamm/http/host'
-import { isSame } from '@klamm/http/token'
+import { checkHost, isSame } from '@klamm/cluster/http/access'
+import { ApiError, failureOf, parseJson, readBody } from '@klamm/cluster/http/json-api'
 import { type Context, Hono, type MiddlewareHandler } from 'hono'
 import { checkedInput } from './input.ts'
 import { maxWaits, operationMs } from './limits.ts'

@@ -1,8 +1,8 @@
 // The operations on brokers, leaders, coordinators, the clock and OAuth tokens.
 
 import { durationMs } from '@klamm/base'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { corruptionKinds, corruptionTargets } from '@klamm/cluster/internal/faults/corrupt-disk'
-import { ApiError } from '@klamm/http/errors'
 import { z } from 'zod'
 import type { TestClock } from '../test-clock.ts'
 import { operationMs } from './limits.ts'

@@ -2,7 +2,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import type { Fault, FaultRule } from '@klamm/cluster'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { z } from 'zod'
 import {
   action,

@@ -1,6 +1,6 @@
 // Validates the input of an operation, with messages that name the field and suggest a spelling.
 
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { JsonSchema } from '@klamm/node/config/yaml/schema-types'
 import { validationError } from '@klamm/node/config/yaml/validation-error'
 import { z } from 'zod'

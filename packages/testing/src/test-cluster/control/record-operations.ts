@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer'
 import type { Deserializer, Message, ProducerMessage } from '@klamm/client'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { z } from 'zod'
 import { maxRecordBytes, maxRecords } from './limits.ts'
 import { action, name, type Operation, operation, timeoutMs } from './operation.ts'

@@ -1,7 +1,7 @@
 // Reads the file of `klamm test --seed`, which has the form of a seed request.
 
 import { ConfigError } from '@klamm/base/env'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { SeededTopics } from '../seed.ts'
 import { checkedInput } from './input.ts'
 import { seedBody, seededTopicsOf } from './record-operations.ts'

@@ -2,8 +2,8 @@
 
 import { getRequestListener } from '@hono/node-server'
 import { createLogger, standardError } from '@klamm/base/node'
-import { listen } from '@klamm/http/listen'
-import { checkToken, newToken } from '@klamm/http/token'
+import { checkToken, newToken } from '@klamm/cluster/http/access'
+import { listen } from '@klamm/cluster/http/listen'
 import type { ControlAccess, ControlOptions } from '../control-options.ts'
 import { controlApp } from './app.ts'
 import type { Controlled } from './session.ts'

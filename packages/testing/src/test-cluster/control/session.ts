@@ -2,7 +2,7 @@
 // are in progress.
 
 import type { Cluster, Fault } from '@klamm/cluster'
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import type { OauthHelpers } from '../oauth.ts'
 import type { ClusterSnapshot, SnapshotHelpers } from '../snapshots.ts'
 import type { TestHelpers } from '../test-cluster.ts'

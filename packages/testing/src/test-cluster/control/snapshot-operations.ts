@@ -1,6 +1,6 @@
 // The operations that save the cluster's state and go back to it.
 
-import { ApiError } from '@klamm/http/errors'
+import { ApiError } from '@klamm/cluster/http/json-api'
 import { z } from 'zod'
 import { action, type Call, nothing, type Operation, operation } from './operation.ts'
 

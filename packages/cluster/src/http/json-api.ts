@@ -1,7 +1,9 @@
-// Errors of a JSON API. A route throws an ApiError or lets a KafkaError propagate.
+// The bodies and errors of a JSON API. A route throws an ApiError or lets a KafkaError propagate.
 
+import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
 import { KafkaError } from '@klamm/client'
+import type { Context } from 'hono'
 import type { ContentfulStatusCode } from 'hono/utils/http-status'
 
 const statuses = {
@@ -63,4 +65,34 @@ function kafkaStatus(error: KafkaError): ContentfulStatusCode {
 
 function failure(status: ContentfulStatusCode, code: string, message: string): Failure {
   return { status, error: { code, message } }
+}
+
+/**
+ * The maximum size of a request body. It is more than enough for a hex-encoded record of Kafka's
+ * default maximum size.
+ */
+export const maxBodyBytes = 4 * 1024 * 1024
+
+export async function readBody(c: Pick<Context, 'req'>, maxBytes = maxBodyBytes): Promise<string> {
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  // Use `preventCancel`, because cancelling the stream of an oversized body would close the
+  // connection before the error response is sent.
+  for await (const chunk of c.req.raw.body?.values({ preventCancel: true }) ?? []) {
+    bytes += chunk.length
+    if (bytes > maxBytes) {
+      throw new ApiError('BODY_TOO_LARGE', `the request body must be at most ${maxBytes} bytes`)
+    }
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks).toString()
+}
+
+export function parseJson(text: string, what: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    // Omit the parser's error message: it quotes the input, which may contain a password.
+    throw new ApiError('INVALID_REQUEST', `${what} must be valid JSON`)
+  }
 }
