@@ -33,6 +33,7 @@ const encrypted: Shape = { ...plain, hasTls: true }
 
 const usual: ProduceSettings = { recordBytes: 1_024, acks: 'all' }
 const usualLoad = javaProducer(usual)
+const defaultBatches = javaProducer(usual, 16_384)
 export const largeBatches = kcatProducer(1_024, [
   ...['batch.size=131072', 'linger.ms=5', 'queue.buffering.max.kbytes=65536'],
 ])
@@ -58,6 +59,11 @@ export const rows: readonly Row[] = [
   { name: 'consume-1k', shape: warm, measure: onWarmCluster(consume) },
   produceRow('produce-100', warm, { ...usual, recordBytes: 100 }),
   ...optional(
+    {
+      name: 'produce-1k-default-batches',
+      shape: warm,
+      measure: async session => perByte(await session.steady(defaultBatches), defaultBatches),
+    },
     produceRow('produce-10k', warm, { ...usual, recordBytes: 10_240 }),
     produceRow('produce-1k-acks1', warm, { ...usual, acks: '1' }),
   ),

@@ -40,8 +40,9 @@ export const parts: readonly Part[] = [
     ...cluster,
     name: 'streams',
     heading: 'Throughput and latency, with brokers in threads',
-    minutes: 28,
-    loads: 'cluster --way threads --rows produce-1k,consume-1k,produce-small,latency,start,idle',
+    minutes: 32,
+    loads:
+      'cluster --way threads --rows produce-1k,consume-1k,produce-1k-default-batches,produce-small,latency,start,idle',
     full: '--rounds 2 --klamm-warm-up 60',
   },
   {
@@ -63,7 +64,7 @@ export const parts: readonly Part[] = [
     ...queue,
     name: 'service',
     heading: 'A service with twenty queues',
-    minutes: 8,
+    minutes: 16,
     needs: ['replicated queues'],
     loads: 'queue --loads service --systems klamm,rabbitmq,bullmq-3,bullmq',
     full: '--rounds 3',

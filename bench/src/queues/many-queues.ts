@@ -14,8 +14,8 @@ const concurrency = 20
 const lostAfterMs = 60_000
 
 /** With these, three rounds have 1,350 adds for the p99 at 30 jobs a second. */
-const fullSeconds = { warmUp: 30, settle: 3, at1: 9, at30: 15, at300: 7 }
-const quickSeconds = { warmUp: 2, settle: 1, at1: 3, at30: 2, at300: 2 }
+const fullSeconds = { first: 60, warmUp: 90, settle: 3, at1: 9, at30: 15, at300: 7 }
+const quickSeconds = { first: 1, warmUp: 1, settle: 1, at1: 3, at30: 2, at300: 2 }
 
 const less = (title: string): Row => ({ title, better: 'less' })
 
@@ -37,8 +37,8 @@ async function busyRows(service: Service, heavyRate: number, seconds: Seconds): 
   ]
 }
 
-function rowsAt(rate: number, cost: Cost): Measured {
-  const at = (title: string): Row => less(`${rate} jobs/s: ${title}`)
+function rowsAt(rate: number, cost: Cost, when = ''): Measured {
+  const at = (title: string): Row => less(`${rate} jobs/s${when}: ${title}`)
   return [
     // From the cost per job, so that a system that falls behind does not look cheaper.
     [at('CPU, % of a core'), (cost.microsPerJob * rate) / 10_000],
@@ -66,9 +66,13 @@ export async function measureManyQueues(
   // Systems that run together share the highest rate, which occupies two cores.
   const sharing = isTogether ? services.length : 1
   const heavyRate = Math.round(300 / sharing)
-  for (const group of groupsOf(services))
-    await Promise.all(group.map(each => each.load(heavyRate, sharing * seconds.warmUp)))
   const figures: Figure[] = []
+  const warmUp = async (service: Service): Promise<void> => {
+    const first = await service.load(heavyRate, sharing * seconds.first)
+    figures.push(...figuresOf(service.name, 0, rowsAt(heavyRate, first, ', first minute')))
+    await service.load(heavyRate, sharing * seconds.warmUp)
+  }
+  for (const group of groupsOf(services)) await Promise.all(group.map(warmUp))
   for (const { round, subjects } of roundsOf(services, { rounds: rounds ?? (isQuick ? 1 : 3) })) {
     await sleep(1_000 * seconds.settle)
     const measure = async (service: Service, rows: Promise<Measured>): Promise<void> => {
