@@ -137,7 +137,7 @@ export function oneLine(text: string): string {
  * line separators, and the characters that reverse the direction of the rest of a line.
  */
 export function printable(text: string): string {
-  return text.replace(/(?![\n\t])[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu, escaped)
+  return text.replace(/[[\p{Cc}\u2028-\u202e\u2066-\u2069]--[\n\t]]/gv, escaped)
 }
 
 function escaped(character: string): string {

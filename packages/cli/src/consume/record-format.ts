@@ -3,7 +3,7 @@
 
 import { Buffer, isUtf8 } from 'node:buffer'
 import type { Message } from '@klamm/client'
-import { jsonText, printable } from '../output.ts'
+import { printable } from '../output.ts'
 
 export interface FormatOptions {
   readonly print: 'value' | 'key' | 'json'
@@ -24,7 +24,11 @@ const empty = Buffer.alloc(0)
 
 /** The returned function formats a record as a line, without the line ending. */
 export function recordFormat(options: FormatOptions): (message: Printed) => Buffer {
-  if (options.print === 'json') return message => Buffer.from(jsonText(jsonOf(message)))
+  if (options.print === 'json') {
+    // The replacer of `jsonText` would take a third of the command's time.
+    const indent = options.isTerminal ? 2 : undefined
+    return message => Buffer.from(printable(JSON.stringify(jsonOf(message), undefined, indent)))
+  }
   const separator = Buffer.from(options.separator)
   const shown = options.isTerminal ? forTerminal : (bytes: Buffer) => bytes
   if (options.print === 'value') return ({ value }) => shown(value ?? empty)
