@@ -20,6 +20,7 @@ export interface MemorySample {
   readonly nowMs: number
   /** For how long the event loop has been busy since the thread started. */
   readonly activeMs: number
+  /** Without the young generation, whose garbage needs no full collection. */
   readonly heapBytes: number
   /** Without those of the pool. */
   readonly bufferBytes: number

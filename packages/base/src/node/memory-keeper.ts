@@ -3,7 +3,7 @@
 // neither: it knows nothing of a budget for buffers, and it does not collect in a thread that has
 // stopped allocating.
 
-import { getHeapStatistics } from 'node:v8'
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import type { BufferPool } from '../buffers.ts'
 import { type GarbageLimits, GarbagePolicy } from '../garbage-policy.ts'
 import { collectGarbage, startCollection } from './collect-garbage.ts'
@@ -52,7 +52,9 @@ export function keepMemory({ buffers, youngBytes, ...limits }: MemoryKeeperOptio
 }
 
 function sample(buffers: BufferPool) {
-  const { used_heap_size: heapBytes, external_memory } = getHeapStatistics()
+  const { used_heap_size, external_memory } = getHeapStatistics()
+  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')
+  const heapBytes = used_heap_size - (young?.space_used_size ?? 0)
   const bufferBytes = external_memory - buffers.totalBytes
   const { active: activeMs } = performance.eventLoopUtilization()
   const { takenBytes: pooledBytes } = buffers
