@@ -12,7 +12,16 @@ test('a transient map has the entries of a Map, in the same order', () => {
     else for (const each of [map, model]) each.set(key, i)
     expect([map.size, map.get(key)]).toEqual([model.size, model.get(key)])
     expect(map.values()).toEqual([...model.values()])
+    expect([[...map], [...map.keys()]]).toEqual([[...model], [...model.keys()]])
   }
+})
+
+test.each([3, 100])('a loop that deletes each of %i entries visits them all', size => {
+  const map = new TransientMap<number, number>()
+  for (let i = 0; i < size; i++) map.set(i, i)
+  let deleted = 0
+  for (const key of map.keys()) deleted += Number(map.delete(key))
+  expect([deleted, map.size]).toEqual([size, 0])
 })
 
 /** How much of 8 MB of finished requests survives two collections of the young generation. */

@@ -10,8 +10,9 @@ export function transient<Callback>(callback: Callback): Callback {
   return callback
 }
 
-/** The entries are copied after this many deletions for each of them. */
+/** The entries are copied after this many deletions for each of them, beyond the first few. */
 const deletionsPerCopy = 4
+const fewEntries = 4
 
 /**
  * For entries that come and go with each request. V8 replaces a Map's table every few deletions,
@@ -36,7 +37,7 @@ export class TransientMap<Key, Value> {
   delete(key: Key): boolean {
     if (!this.#entries.delete(key)) return false
     this.#deletions += 1
-    if (this.#deletions > deletionsPerCopy * this.#entries.size) {
+    if (this.#deletions > deletionsPerCopy * (this.#entries.size - fewEntries)) {
       const entries = this.#entries
       this.clear()
       for (const [kept, value] of entries) this.#entries.set(kept, value)
@@ -47,6 +48,16 @@ export class TransientMap<Key, Value> {
   clear(): void {
     this.#entries = new Map()
     this.#deletions = 0
+  }
+
+  /** In the order of insertion. It may include entries that were deleted during the loop. */
+  [Symbol.iterator](): Iterator<[Key, Value]> {
+    return this.#entries.entries()
+  }
+
+  /** The same for the keys. */
+  keys(): Iterable<Key> {
+    return this.#entries.keys()
   }
 
   /** A copy, in the order of insertion. */

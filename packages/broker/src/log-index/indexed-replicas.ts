@@ -1,6 +1,7 @@
 // The replicas of one kind that each derive an index from their log. They share one store for the
 // indexes, one timer and one queue of work, so an idle one has no timer, task or file of its own.
 
+import { TransientSet } from '@klamm/base'
 import {
   type Clock,
   type Logger,
@@ -69,7 +70,7 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
   readonly #store: IndexStore<Value>
   /** By log id. */
   readonly #replicas = new Map<string, Replica>()
-  readonly #runnable = new Set<Replica>()
+  readonly #runnable = new TransientSet<Replica>()
   readonly #nextTurn: NextTurn
   /** The replicas that wait for a turn of the pacer. Together they are one of its tasks. */
   readonly #background = new Set<Replica>()
@@ -235,7 +236,7 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
   #run(): void {
     let work = 0
     this.dueTimes.noteTime()
-    for (const replica of [...this.#runnable]) {
+    for (const replica of this.#runnable.values()) {
       if (work >= this.#kind.workPerTurn) break
       if (this.#runnable.delete(replica)) work += this.#step(replica, false)
       if (!replica.partition.log.allowance.mayRead()) break

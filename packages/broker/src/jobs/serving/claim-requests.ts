@@ -2,7 +2,7 @@
 // jobs. A new job reaches a waiting request in the commit that adds it, and so may the
 // confirmation of the worker's last outcomes.
 
-import { assert, type BufferOwner, present } from '@klamm/base'
+import { assert, type BufferOwner, present, TransientMap } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type {
@@ -70,7 +70,7 @@ interface Delayed {
 export class ClaimRequests implements LeaderPart {
   readonly #leader: StoreLeader
   /** In the order of their arrival. */
-  readonly #waiting = new Map<Worker, Waiting>()
+  readonly #waiting = new TransientMap<Worker, Waiting>()
   readonly #connections = new Map<Worker, readonly [AbortSignal, onClose: () => void]>()
   /** At most one for each request in `#waiting`, or just answered. */
   #delayed: Delayed[] = []
@@ -187,7 +187,7 @@ export class ClaimRequests implements LeaderPart {
       if (watchInstance(store, worker)) this.#answer(worker)
       if (leaseEndMs(worker) <= monotonicMs) {
         const isIdle = worker.claims.size === 0
-        if (isIdle && this.#waiting.has(worker)) this.#extend(worker)
+        if (isIdle && this.#waiting.get(worker) !== undefined) this.#extend(worker)
         else if (!isIdle && (hasStalled || !mayChange)) {
           worker.expiresMs = Math.max(worker.expiresMs, monotonicMs + stallMs)
           worker.silentUntilMs &&= monotonicMs + stallMs
@@ -384,7 +384,7 @@ export class ClaimRequests implements LeaderPart {
     waitMs: number,
     request: Pick<Waiting, 'hasOutcomes' | 'owner'>,
   ): Promise<readonly ClaimedJob[]> {
-    assert(!this.#waiting.has(worker), 'a request must end the wait of the one before it')
+    assert(!this.#waiting.get(worker), 'a request must end the wait of the one before it')
     if (worker.isDisconnected) return Promise.resolve([])
     return new Promise(resolve => {
       const { clock, store } = this.#leader

@@ -59,7 +59,7 @@ export interface Worker {
   /** False for the worker of an earlier leader, until its first request. */
   hasCalled: boolean
   /** The start of each claim, by job number. */
-  readonly claims: Map<number, number>
+  readonly claims: TransientMap<number, number>
   /** How many of its jobs may have crashed a worker, and whether one must run alone. */
   suspects: number
   hasAlone: boolean
@@ -129,7 +129,7 @@ export class Workers {
         servedMs: Number.NEGATIVE_INFINITY,
         isDisconnected: false,
         hasCalled: false,
-        claims: new Map(),
+        claims: new TransientMap(),
         suspects: 0,
         hasAlone: false,
         wantsSkipped: false,
