@@ -3,7 +3,7 @@
 // the replica only drops what is in memory, and reads the log again from the checkpoint.
 
 import { Buffer } from 'node:buffer'
-import { BufferOwner } from '@klamm/base'
+import { BufferOwner, freeBuffer } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
 import { crc32c, lastOffsetOf, readBatchHeader } from '@klamm/protocol'
 import type {
@@ -201,6 +201,8 @@ export class TableReplica {
     if (this.#sealed?.isBeingStored !== true) return
     this.#storedOffset = this.#sealed.checkpoint.nextOffset
     if (this.#request === 'sealed') this.#request = undefined
+    // They may have waited for their commit long enough to reach V8's old generation.
+    for (const page of this.#sealed.pages.values()) if (page) freeBuffer(page.buffer as ArrayBuffer)
     this.#unseal()
   }
 
@@ -261,7 +263,9 @@ export class TableReplica {
       pages.set(keyOf(name), page)
       bytes += page?.length ?? 0
     }
-    pages.set(checkpointKey, Buffer.from(JSON.stringify(checkpoint)))
+    const json = JSON.stringify(checkpoint)
+    // `Buffer.from` would return a part of Node's pool, which must not be freed.
+    pages.set(checkpointKey, Buffer.alloc(json.length, json))
     this.#cache.unstoredBytes += bytes
     this.#sealedOffset = nextOffset
     return { pages, checkpoint, bytes, isBeingStored: false }

@@ -3,7 +3,7 @@
 
 /** What pure code needs of Node's Buffer. `read` and `write` take what `allocate` has returned. */
 export interface Utf8 {
-  /** The contents are undefined. */
+  /** The result has an `ArrayBuffer` of its own, whose contents are undefined. */
   allocate(length: number): Uint8Array
   read(bytes: Uint8Array, from: number, to: number): string
   /** Returns the number of bytes. */

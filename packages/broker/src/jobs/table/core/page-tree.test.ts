@@ -8,10 +8,10 @@ import { PageCache } from './page-cache.ts'
 import { PageTree } from './page-tree.ts'
 import { applyChanges, Rows } from './rows.ts'
 
-function stored(cacheBytes: number) {
+function stored(cacheBytes: number, allocate = utf8.allocate) {
   const pages = new Map<number, Uint8Array>()
   const cache = new PageCache(cacheBytes)
-  const options = { read: (name: number) => pages.get(name)!, cache, utf8 }
+  const options = { read: (name: number) => pages.get(name)!, cache, utf8: { ...utf8, allocate } }
   const site = {
     pages,
     cache,
@@ -91,6 +91,26 @@ test('a sealed page does not change with its rows', () => {
   site.set('a', 'other')
   expect(site.tree.get('a')).toBe('other')
   expect([...site.pages.values()].map(String)).toEqual(before)
+})
+
+test('a leaf frees its buffer when it grows, is emptied or is evicted', () => {
+  const allocated = new Set<Uint8Array>()
+  const site = stored(100_000, length => {
+    const bytes = utf8.allocate(length)
+    // The buffers of inner pages and of keys are smaller.
+    if (length > 2_000) allocated.add(bytes)
+    return bytes
+  })
+  for (let i = 10_000; i < 15_000; i++) {
+    site.set(`kept${i}`, 'v'.repeat(50))
+    site.set(`waiting${i}`, 'v'.repeat(50))
+    site.set(`waiting${i - 300}`, '')
+    if (i % 30 > 0) continue
+    site.store()
+    for (const page of site.pages.values()) allocated.delete(page)
+    site.cache.trim()
+  }
+  expect([...allocated].reduce((sum, { length }) => sum + length, 0)).toBeLessThan(150_000)
 })
 
 test('the logged changes, and the rows logged again in parts, give the same table', () => {

@@ -23,7 +23,7 @@ export interface TreeRoot {
 export type Visitor = (key: string, value: string) => boolean
 
 export interface TreeOptions {
-  /** Returns a page as `seal` last returned it, in an array like those of `utf8`. */
+  /** Returns a page as `seal` last returned it. */
   readonly read: (name: number) => Uint8Array
   readonly cache: PageCache
   readonly utf8: Utf8
@@ -203,11 +203,11 @@ export class PageTree implements PageOwner {
     return undefined
   }
 
-  /** Returns each changed page, or null for a removed one. From now on they may be evicted. */
+  /** Copies each changed page, which may be evicted from now on. Null is for a removed one. */
   seal(): Map<number, Uint8Array | null> {
     const stored = new Map<number, Uint8Array | null>()
     for (const [name, page] of this.#changed) {
-      stored.set(name, page?.freeze() ?? null)
+      stored.set(name, page?.toStored() ?? null)
       if (page !== null) this.#addClean(page)
     }
     this.#sealedCount = this.#pageCount
@@ -377,6 +377,7 @@ export class PageTree implements PageOwner {
     this.#noteChange(page)
     this.#charge(page, 0)
     this.#pages.delete(page.name)
+    page.free()
     if (page.name > this.#sealedCount) this.#changed.delete(page.name)
     else this.#changed.set(page.name, null)
   }

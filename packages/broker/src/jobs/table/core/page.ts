@@ -2,8 +2,12 @@
 //
 // A stored page is `L` for a leaf or `I`, and then its rows in order. A row is the lengths of its
 // key and value (32 bits each, little-endian), the key, a line feed and the value.
+//
+// Pages reach V8's old generation, where only a full collection would free their buffers. So a leaf
+// keeps its buffer while the rows fit, and frees it itself. Nothing else may hold a view of it.
+// Inner pages rarely change, and do neither, because the tree holds views of their keys.
 
-import { assert } from '@klamm/base'
+import { assert, freeBuffer } from '@klamm/base'
 import { type Bytes, bytesOf, compare, copy, type Utf8 } from './bytes.ts'
 import type { CachedPage } from './page-cache.ts'
 
@@ -35,42 +39,41 @@ export class Page implements CachedPage {
   /** Its number in the tree, which is never used again. */
   readonly name: number
   readonly isLeaf: boolean
-  bytes: Bytes
+  bytes: Bytes = noRows
   isUsed = true
   /** Whether the stored page is out of date. A changed page is not in the cache. */
   isChanged = false
   heldBytes = 0
   /** The row of the last insert, by which the tree recognizes ascending keys. */
-  lastInsert: number
+  lastInsert = -1
   readonly #owner: PageOwner
   /** The positions of the rows, from `#first` on. Lists mostly lose their first row. */
-  #starts: number[] = []
+  readonly #starts: number[] = []
   #first = 0
   /** The end of the buffer's used part, which includes dead rows. */
   #end = 1
   /** The size as a stored page. */
   #size = 1
-  /** Whether the buffer is a stored page, which must not be written to. */
-  #isFrozen: boolean
+  #wasStored = false
   /** The result of the last search. Rows are mostly used in order. */
   #hint = 0
 
-  /** Without `stored`, the page is empty. */
-  constructor(owner: PageOwner, name: number, isLeaf: boolean, stored?: Uint8Array) {
+  constructor(owner: PageOwner, name: number, isLeaf: boolean) {
     this.#owner = owner
     this.name = name
     this.isLeaf = isLeaf
-    this.#isFrozen = stored !== undefined
-    this.bytes = stored === undefined ? noRows : bytesOf(stored)
-    for (; this.#end < this.bytes.array.length; this.#end += this.#sizeAt(this.#end)) {
-      this.#starts.push(this.#end)
-    }
-    this.#size = this.#end
-    this.lastInsert = this.count - 1
   }
 
+  /** Copies `stored`. */
   static parse(owner: PageOwner, name: number, stored: Uint8Array): Page {
-    return new Page(owner, name, stored[0] === leafMark, stored)
+    const page = new Page(owner, name, stored[0] === leafMark)
+    const array = owner.utf8.allocate(stored.length)
+    array.set(stored)
+    page.#size = stored.length
+    page.#setPacked(bytesOf(array))
+    page.#wasStored = true
+    page.lastInsert = page.count - 1
+    return page
   }
 
   get count(): number {
@@ -145,12 +148,14 @@ export class Page implements CachedPage {
   /** `source` has the key, a line feed and the value at `at`. */
   insert(row: number, source: Bytes, at: number, keyLength: number, valueLength: number): void {
     const size = rowOverhead + keyLength + valueLength
-    if (this.#end + size > this.bytes.array.length) {
+    const capacity = this.bytes.array.length
+    if (this.#end + size > capacity) {
       const needed = this.#size + size
-      // After a checkpoint, most pages get few changes.
-      this.#compact(needed + (Math.min(needed, maxBytes.ascending) >> (this.#isFrozen ? 3 : 1)))
+      // A page without any room has just been read or stored, and most of those get few changes.
+      const spare = Math.min(needed, maxBytes.ascending) >> (this.#end === capacity ? 3 : 1)
+      const fits = this.isLeaf && needed + (spare >> 1) <= capacity
+      this.#compact(fits ? capacity : needed + spare)
     }
-    assert(!this.#isFrozen, 'a page that is being stored must not be written to')
     const start = this.#end
     const starts = this.#starts
     this.bytes.view.setInt32(start, keyLength, true)
@@ -167,7 +172,7 @@ export class Page implements CachedPage {
     const start = this.#starts[this.#first + row] as number
     const oldLength = this.valueLength(row)
     const size = rowOverhead + keyLength + valueLength
-    const fits = valueLength <= oldLength && !this.#isFrozen
+    const fits = valueLength <= oldLength
     if (!fits && this.#end + size > this.bytes.array.length) {
       this.remove(row)
       this.insert(row, source, at, keyLength, valueLength)
@@ -196,23 +201,31 @@ export class Page implements CachedPage {
     const right = new Page(this.#owner, name, this.isLeaf)
     const expectedSize = row === this.count - 1 ? Math.min(this.#size, maxBytes.ascending) + 512 : 0
     right.bytes = this.bytes
-    right.#starts = this.#starts.splice(this.#first + row)
+    right.#starts.push(...this.#starts.splice(this.#first + row))
     for (const start of right.#starts) right.#size += this.#sizeAt(start)
     this.#size -= right.#size - 1
-    right.#compact(Math.max(right.#size + 512, expectedSize))
+    right.#setPacked(right.#packed(Math.max(right.#size + 512, expectedSize)))
     right.lastInsert = this.lastInsert - row
     return right
   }
 
-  /** Returns the stored form, which never changes afterwards. */
-  freeze(): Uint8Array {
-    if (!this.#isFrozen || this.#size !== this.#end) this.#compact(this.#size)
-    this.#isFrozen = true
-    return this.bytes.array
+  /** Returns a copy in the stored form. */
+  toStored(): Uint8Array {
+    // Most pages are written only once, and then need no room for more rows.
+    const isRoomy = this.bytes.array.length > this.#size + (this.#size >> 2)
+    if (isRoomy && !this.#wasStored) this.#compact(this.#size)
+    this.#wasStored = true
+    return this.#packed(this.#size).array
   }
 
   evict(): void {
     this.#owner.onEvicted(this)
+    this.free()
+  }
+
+  /** The page must not be used afterwards. */
+  free(): void {
+    if (this.isLeaf && this.bytes !== noRows) freeBuffer(this.bytes.array.buffer as ArrayBuffer)
   }
 
   #sizeAt(start: number): number {
@@ -220,28 +233,45 @@ export class Page implements CachedPage {
     return rowOverhead + view.getInt32(start, true) + view.getInt32(start + 4, true)
   }
 
-  /** Copies the rows to a new buffer, adjacent ones together. */
+  /** Drops the dead rows. The buffer stays if it has that capacity. */
   #compact(capacity: number): void {
-    const target = bytesOf(this.#owner.utf8.allocate(capacity))
-    const starts = this.#starts.slice(this.#first)
-    this.#starts = starts
+    const packed = this.#packed(capacity)
+    const stays = capacity === this.bytes.array.length && this.isLeaf
+    if (stays) {
+      this.bytes.array.set(packed.array.subarray(0, this.#size))
+      freeBuffer(packed.array.buffer as ArrayBuffer)
+    } else this.free()
+    this.#setPacked(stays ? this.bytes : packed)
+  }
+
+  /** `bytes` has all rows in order, without gaps. */
+  #setPacked(bytes: Bytes): void {
+    this.bytes = bytes
     this.#first = 0
+    let row = 0
+    for (this.#end = 1; this.#end < this.#size; this.#end += this.#sizeAt(this.#end)) {
+      this.#starts[row++] = this.#end
+    }
+    this.#starts.length = row
+  }
+
+  /** Copies the rows to a new buffer, adjacent ones together. */
+  #packed(capacity: number): Bytes {
+    const target = bytesOf(this.#owner.utf8.allocate(capacity))
+    const starts = this.#starts
     target.array[0] = this.isLeaf ? leafMark : innerMark
     let end = 1
-    for (let row = 0; row < starts.length; ) {
+    for (let row = this.#first; row < starts.length; ) {
       const from = starts[row] as number
       let length = 0
-      for (; row < starts.length && starts[row] === from + length; row++) {
-        starts[row] = end + length
-        length += this.#sizeAt(from + length)
+      while (row < starts.length && starts[row] === from + length) {
+        length += this.#sizeAt(starts[row++] as number)
       }
       copy(this.bytes, from, length, target, end)
       end += length
     }
     assert(end === this.#size, "a page's size must be that of its rows")
-    this.bytes = target
-    this.#end = end
-    this.#isFrozen = false
+    return target
   }
 }
 
