@@ -51,8 +51,11 @@ export const bytesPerStep = 512 * 1024
 /** The same for a follower, whose table no request waits for. */
 const bytesPerTurn = 16 * 1024
 const maxWaitMs = 10_000
-/** A follower applies its log when it is this far behind. A new leader applies that in one step. */
-const followerLag = { ms: 500, bytes: bytesPerStep / 2 }
+/**
+ * A follower applies its log when it is this far behind. A new leader applies that in one step.
+ * Until then the batches stay in the log's cache, so the time is short for the reason below.
+ */
+const followerLag = { ms: 200, bytes: bytesPerStep / 2 }
 /**
  * A leader keeps committed batches in the log's cache for at least this long, for the claims that
  * read their data. Batches that stay for seconds reach V8's old generation, and cause full

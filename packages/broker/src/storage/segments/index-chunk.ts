@@ -88,10 +88,11 @@ export class IndexChunk {
   #words: Uint32Array = noWords
   #signed: Int32Array = noSigned
   /**
-   * The record batches whose bytes are still in memory, or undefined if there are none. The array
-   * position of a batch is the number of its row in this chunk of the batch index.
+   * The record batches whose bytes are still in memory, or undefined if there are none. They are in
+   * the order of their rows, from `#appendedRow` on. Mostly they are only the newest few.
    */
   #appended: (HeldBatch | undefined)[] | undefined
+  #appendedRow = 0
   #appendedCount = 0
   #first = 0
   #end = 0
@@ -264,11 +265,12 @@ export class IndexChunk {
 
   /**
    * Remembers that the batch in this row is in memory, so that reads can avoid the disk. The row
-   * must not have a batch attached yet.
+   * must come after all rows that have a batch attached.
    */
   attachBatch(row: number, appended: HeldBatch): void {
+    if (this.#appended === undefined) this.#appendedRow = row
     this.#appended ??= []
-    this.#appended[row] = appended
+    this.#appended[row - this.#appendedRow] = appended
     this.#appendedCount += 1
   }
 
@@ -278,12 +280,13 @@ export class IndexChunk {
   }
 
   appended(row: number): HeldBatch | undefined {
-    return this.#appended?.[row]
+    return this.#appended?.[row - this.#appendedRow]
   }
 
   /** Returns the batches that are still held in memory, from position `row` of this chunk on. */
   appendedFrom(row: number): HeldBatch[] {
-    return this.#appended?.slice(row).filter(each => each !== undefined) ?? []
+    const slot = Math.max(0, row - this.#appendedRow)
+    return this.#appended?.slice(slot).filter(each => each !== undefined) ?? []
   }
 
   /** Sets the disk location of a batch. */
@@ -453,9 +456,9 @@ export class IndexChunk {
   #detach(from: number, to: number): void {
     const appended = this.#appended
     if (appended === undefined) return
-    for (let row = from; row < to; row++) {
-      if (appended[row] === undefined) continue
-      appended[row] = undefined
+    for (let slot = Math.max(0, from - this.#appendedRow); slot < to - this.#appendedRow; slot++) {
+      if (appended[slot] === undefined) continue
+      appended[slot] = undefined
       this.#appendedCount -= 1
     }
     // Free the array once every slot is undefined, because each slot still takes eight bytes.
