@@ -26,18 +26,15 @@ const maxDepth = 500
 
 /** The limit bounds the time that `BigInt` takes. */
 const integer = /^-?\d{1,4096}$/
-const manyDigits = new RegExp('[\\d.]'.repeat(16))
-const mayBeLong = /(?:^|[\s:,[])-?(?:\d{16}|(?!0\.0)[\d.]{20})/
-const longExponent = /\d[eE][-+]?\d{3,}(?:[\s,\]}]|$)/
+/** It starts with the punctuation before a number, so that long strings are passed quickly. */
+const mayBeLong = /[:,[]\s*-?(?:\d{16}|(?!0\.0)[\d.]{20}|[\d.]+[eE][-+]?\d{3,}(?:[\s,\]}]|$))/
 
 /** Also returns the text, if a number in it may have been rounded. */
 export function parseJson(bytes: Uint8Array): [unknown, string?] {
   if (bytes[0] === 0) throw new SyntaxError("not valid JSON; it may need a schema registry's serde")
   const text = strictText(bytes)
   const value = parseText(text)
-  // The first test is much faster, because it has no quantifier.
-  const mayBeRounded = (manyDigits.test(text) && mayBeLong.test(text)) || longExponent.test(text)
-  return mayBeRounded ? [value, text] : [value]
+  return mayBeLong.test(typeof value === 'number' ? `[${text}` : text) ? [value, text] : [value]
 }
 
 /**
