@@ -1,6 +1,7 @@
 // The package.json of each built package.
 
 import { globSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { repositoryRoot } from '../repository.ts'
 import { manifestIn, type Package, preload } from './entries.ts'
 import { supportedNodes } from './node-guard.ts'
@@ -17,7 +18,7 @@ export const controlApiFile = 'control-api.json'
 
 export function manifestOf(built: Package): object {
   const versions = new Map<string, string>()
-  for (const path of globSync('packages/*', { cwd: repositoryRoot })) {
+  for (const path of globSync('packages/*/package.json', { cwd: repositoryRoot }).map(dirname)) {
     for (const [name, range] of Object.entries(manifestIn(path).dependencies ?? {})) {
       versions.set(name, range)
     }
