@@ -1,7 +1,7 @@
 // klamm cluster autopilot: each broker's role, and the autopilot's latest decisions.
 
 import { autopilotProblems } from '@klamm/inspect/health/rule'
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { isHumanReadable, printJson, printRows, printStatus, write } from '../output.ts'
 import { AdminCommand } from './admin-command.ts'
 import { timeText } from './queue/queue-output.ts'

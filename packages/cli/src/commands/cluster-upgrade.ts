@@ -3,7 +3,7 @@
 import type { FeatureDescription } from '@klamm/client'
 import { KafkaError } from '@klamm/client'
 import { describeFeatures, newestLevel } from '@klamm/client/internal'
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { printStatus } from '../output.ts'
 import { AdminCommand } from './admin-command.ts'
 

@@ -13,7 +13,7 @@ import {
   type Selection,
 } from '@klamm/inspect'
 import { type JobAction, jobStates } from '@klamm/protocol/jobs'
-import { Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { positive } from '../../arguments.ts'
 import { Exit, sigintExitCode } from '../../exit-codes.ts'
 import type { GlobalOptions } from '../../options.ts'

@@ -1,6 +1,6 @@
 // `klamm queue erase`: erases tenants, keys or jobs, and waits until no broker's files have them.
 
-import { Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { duration, repeated } from '../../arguments.ts'
 import { counted, isHumanReadable, printJson, printStatus } from '../../output.ts'
 import { confirmation } from './bulk.ts'

@@ -4,7 +4,7 @@
 import type { Acl } from '@klamm/client'
 import { checkQueueName, locateQueue, topicsOf } from '@klamm/client/internal'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
-import { Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { counted, printRows, printStatus } from '../../output.ts'
 import { principalOf } from '../acl.ts'
 import { AdminCommand } from '../admin-command.ts'

@@ -1,6 +1,6 @@
 // `klamm queue release`: promotes the jobs that are held after a crash, and no other delayed job.
 
-import { Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { counted, isHumanReadable, printJson, printStatus } from '../../output.ts'
 import { QueueCommand } from './open-queue.ts'
 

@@ -1,7 +1,7 @@
 // klamm queue settings and alter: the sources of a queue's settings, and an operator's overrides.
 
 import type { SettingInfo, SettingName, SettingValue } from '@klamm/client'
-import { Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import { duration, positive } from '../../arguments.ts'
 import { isHumanReadable, printRows, printStatus } from '../../output.ts'
 import { concurrency, limitOf, rate, retention } from './job-arguments.ts'

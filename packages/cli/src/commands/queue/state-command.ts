@@ -1,6 +1,6 @@
 // klamm queue state: the state of a queue's keys.
 
-import { Command } from 'commander'
+import type { Command } from 'commander'
 import { encoded } from '../../consume/record-format.ts'
 import {
   exitWith,

@@ -7,7 +7,7 @@ import { readFlow, refusalText, searchJobs } from '@klamm/inspect'
 import { jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { duration, positive } from '../../arguments.ts'
-import { Exit } from '../../exit-codes.ts'
+import type { Exit } from '../../exit-codes.ts'
 import { counted, exitWith, isHumanReadable, printJson, printStatus } from '../../output.ts'
 import { futureTime, payloadProblem } from './add-jobs.ts'
 import {
