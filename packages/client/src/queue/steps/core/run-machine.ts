@@ -498,8 +498,11 @@ export class RunMachine<C extends Call> {
     const isHeld = (this.#leading?.size && replay.missing) || this.#hasProbed
     const placed = isHeld ? undefined : replay.take()
     if (this.#otherNames !== undefined && placed?.[0].order === replay.position) {
-      const running = this.#open.values().filter(call => !call.isInner && !this.#waiting.has(call))
-      this.#rivals = Array.from(running.take(maxRivals), ({ name }) => name)
+      this.#rivals = []
+      for (const call of this.#open) {
+        if (!call.isInner && !this.#waiting.has(call)) this.#rivals.push(call.name)
+        if (this.#rivals.length === maxRivals) break
+      }
     }
     const next = placed ?? replay.takeInserted()
     if (next !== undefined) this.#leading?.delete(next[1])
