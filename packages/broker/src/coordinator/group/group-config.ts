@@ -7,7 +7,7 @@ import { maxBytesPerGroup } from '../../limits.ts'
 import { auditTopic, offsetsTopic } from '../../metadata/controller/topic-names.ts'
 import type { TopicSpec } from '../topic-creator.ts'
 import type { AssignorName } from './core/consumer/assignors/index.ts'
-import type { ConsumerGroupConfig, Overridable } from './core/consumer/types.ts'
+import type { ConsumerGroupConfig } from './core/consumer/types.ts'
 import type { GroupConfig } from './core/types.ts'
 
 /** Retention of the audit log topic: 90 days, unless the topic's config is changed. */
@@ -42,18 +42,25 @@ const assignorNames: ReadonlyMap<string, AssignorName> = new Map([
 
 function consumerGroupConfig(layers: BrokerLayers): ConsumerGroupConfig {
   const number = numbersOf(layers)
-  const overridable = (name: string): Overridable => ({
-    value: number(`group.consumer.${name}`),
-    min: number(`group.consumer.min.${name}`),
-    max: number(`group.consumer.max.${name}`),
-  })
   const policy = brokerValue('group.consumer.migration.policy', layers)?.trim().toLowerCase()
   const listed = listOf(brokerValue('group.consumer.assignors', layers) ?? '')
   const [first, ...others] = listed.flatMap(name => assignorNames.get(name) ?? [])
   return {
-    sessionTimeoutMs: overridable('session.timeout.ms'),
-    heartbeatIntervalMs: overridable('heartbeat.interval.ms'),
-    assignmentIntervalMs: overridable('assignment.interval.ms'),
+    sessionTimeoutMs: {
+      value: number('group.consumer.session.timeout.ms'),
+      min: number('group.consumer.min.session.timeout.ms'),
+      max: number('group.consumer.max.session.timeout.ms'),
+    },
+    heartbeatIntervalMs: {
+      value: number('group.consumer.heartbeat.interval.ms'),
+      min: number('group.consumer.min.heartbeat.interval.ms'),
+      max: number('group.consumer.max.heartbeat.interval.ms'),
+    },
+    assignmentIntervalMs: {
+      value: number('group.consumer.assignment.interval.ms'),
+      min: number('group.consumer.min.assignment.interval.ms'),
+      max: number('group.consumer.max.assignment.interval.ms'),
+    },
     maxSize: number('group.consumer.max.size'),
     assignors: first === undefined ? ['uniform', 'range'] : [first, ...others],
     mayUpgrade: policy === 'upgrade' || policy === 'bidirectional',
