@@ -7,6 +7,7 @@ import { ConfigError } from '@klamm/base/env'
  * enough for a pass. The message names each gap, and says how to close or accept it.
  */
 export class InconclusiveError<Report = unknown> extends ConfigError {
+  override readonly name = 'InconclusiveError'
   /** The fault of `findBugs` after which something came late, as `only` takes it. */
   readonly fault: string | undefined
   /** It may quote users' data, so it is not printed with the error. */

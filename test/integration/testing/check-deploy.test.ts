@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout } from 'node:timers/promises'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { type DefinedContext, defineQueue, defineTopic } from '@klamm/client/queue'
@@ -97,6 +98,27 @@ test('handlers that throw, hang or cannot be replayed are findings', async () =>
   )
   expect(await linesOf([define('odd', {}, { data: z.number() }), same])).toMatch(/^held/)
   expect(effect).not.toHaveBeenCalled()
+})
+
+test("the wait for a catch's step does not count as hanging", async () => {
+  const queue = define('caught', { backoff: { type: 'fixed', delay: 0 } })
+  const flaky = vi.fn().mockRejectedValueOnce(new Error('flaky'))
+  const parallel: Handler = async (_, { step }) => {
+    await step.run('quick', () => setTimeout(200))
+    await step.run('next', effect)
+  }
+  const handler: Handler = async (job, context) => {
+    const { step } = context
+    const charge = step.run('flaky', flaky).catch(async error => {
+      await step.run('notify', () => setTimeout(400))
+      throw error
+    })
+    await Promise.all([charge, parallel(job, context)])
+    await step.sleep('delivery', '30d')
+  }
+  await sleeping(queue, handler)
+  await expect.poll(() => flaky).toHaveBeenCalledTimes(2)
+  expect(await linesOf([queue, handler], { timeout: 500 })).toBe('')
 })
 
 test('code between steps gets no client from a definition', async () => {

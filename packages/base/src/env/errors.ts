@@ -48,7 +48,7 @@ const passwordInAddress = /:(?!\d+,)[^\s'"/:]{1,256}@/g
 
 /** Invalid configuration from the operator. Reported as one readable sentence, with exit code 1. */
 export class ConfigError extends Error {
-  override readonly name = 'ConfigError'
+  override readonly name: string = 'ConfigError'
 
   /** Messages quote the value received, and any address in one may have a password. */
   constructor(message: string, options?: ErrorOptions) {

@@ -34,6 +34,9 @@ export interface WorkerCode extends QueueCode {
 type Job = StoredJob['job']
 type Outcome = readonly [forecast: Forecast | undefined, isFromSchema: boolean]
 
+/** A replay may wait 91 s for a step that a `catch` of an earlier attempt has run. */
+const skippedStepMs = 120_000
+
 const current = new AsyncLocalStorage<DryRun>()
 let hasHook = false
 
@@ -183,8 +186,10 @@ export class DryRuns {
       )
       if (!hasEnded) run.start(own => own.call(handler))
     }
-    const timer = clock.setTimer(this.#timeoutMs, () =>
-      end(['unchecked', `the handler or schema of ${job.name} hangs for ${this.#timeoutMs} ms`]),
+    const maySkip = job.steps?.some(({ mayMove }) => mayMove) === true
+    const timeoutMs = Math.max(this.#timeoutMs, maySkip ? skippedStepMs : 0)
+    const timer = clock.setTimer(timeoutMs, () =>
+      end(['unchecked', `the handler or schema of ${job.name} hangs for ${timeoutMs} ms`]),
     )
     current.run(dryRun, start).catch(dryRun.fail)
     const outcome = await promise

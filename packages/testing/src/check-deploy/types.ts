@@ -35,7 +35,10 @@ export interface CheckDeployOptions {
   readonly allow?: ((finding: DeployFinding) => boolean) | undefined
   /** Called for each job or event of a finding, because the report has only their first ids. */
   readonly onJob?: ((id: string, finding: DeployFinding) => void) | undefined
-  /** How long one job may take before it counts as hanging. Default: 10 s. */
+  /**
+   * How long one job may take before it counts as hanging. A job in which steps have followed a
+   * retried failure gets at least 2 minutes, because its replay may wait for them. Default: 10 s.
+   */
   readonly timeout?: number | Duration | undefined
 }
 
