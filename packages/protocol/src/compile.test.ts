@@ -184,3 +184,9 @@ test('defaults are shared and therefore frozen', () => {
   expect(Object.isFrozen(message.inner)).toBe(true)
   expect(Object.isFrozen(message.list)).toBe(true)
 })
+
+test('shared fields have a codec for each encoding of a version', () => {
+  const fields = { id: int32() }
+  // A flexible struct ends with the count of its tagged fields.
+  expect([false, true].map(flexible => codecOf(fields, 1, flexible).minBytes)).toEqual([4, 5])
+})

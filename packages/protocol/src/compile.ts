@@ -50,10 +50,12 @@ export function codecOf<F extends Fields>(
     versions = []
     compiled.set(fields, versions)
   }
-  let codec = versions[version]
+  // APIs can share their fields, and become flexible in different versions.
+  const slot = 2 * version + Number(flexible)
+  let codec = versions[slot]
   if (codec === undefined) {
     codec = structCodec(fields, version, flexible)
-    versions[version] = codec
+    versions[slot] = codec
   }
   return codec as Codec<Message<F>>
 }
