@@ -9,8 +9,6 @@ import { type Event, eventsOf, type History, isEnd, type Run } from './history.t
 import { changeOf, type ErrorKind, type Part, partsIn } from './programs.ts'
 import type { Edit } from './scenario.ts'
 
-const never = Number.POSITIVE_INFINITY
-
 /** `output` has the values that are not void. */
 export async function checkJob(
   history: History,
@@ -106,43 +104,12 @@ function mayFail(part: Part): boolean {
   return 'parts' in part ? part.is !== 'keep' && part.parts.some(mayFail) : !!Object(part).fails
 }
 
-/** Whether the run has promptly begun all steps of earlier attempts, and then stored a new one. */
-function hasCaughtUp(history: History, run: Run): boolean {
-  const begins = eventsOf(history, 'begin')
-  const old = begins.filter(each => each.run.attemptsMade < run.attemptsMade)
-  const last = begins.find(({ name }) => name === 'last')
-  const before = eventsOf(run, 'begin').filter(({ index }) => index < (last?.index ?? 0))
-  const isCut = run.events.some(({ is }) => is === 'killed' || is === 'aborted')
-  const isPrompt = [...run.awaitsMs.values()].every(ms => ms < 1_000)
-  const hasAll = old.every(({ name }) => before.some(each => each.name === name))
-  return last?.run === run && !isCut && isPrompt && hasAll
-}
-
-/**
- * The manual's bound: the rival began before the failure or was never stored in that attempt, the
- * winner is over 30 s late, and no run has shown yet that it is not the step of a `catch`.
- */
-function isUndecidable(history: History, part: Part, run: Run): boolean {
-  const firstOf = (is: Event['is'], name?: string) => eventsOf(history, is, name)[0]?.index ?? never
-  const steps = partsIn([part]).filter(each => !('parts' in each))
-  const isLate = ({ name }: Part): boolean =>
-    (run.awaitsMs.get(name) ?? 0) > 30_000 && firstOf('resolved', name) < firstOf('threw')
-  const isDoubtful = ({ is, name }: Part): boolean =>
-    firstOf('begin', name) < firstOf('rejected') ||
-    (is === 'run' && !eventsOf(history, 'done', name).some(each => each.run.attemptsMade === 0))
-  const rivals = steps.filter(step => !mayFail(step) && !isLate(step))
-  const isKnown = history.runs.some(each => each.number < run.number && hasCaughtUp(history, each))
-  return steps.some(isLate) && rivals.some(isDoubtful) && !isKnown
-}
-
 /** A part whose value depends on no failure keeps it, also over the attempts of the job. */
 function checkWinners(history: History): void {
   const events = decisiveEvents(history)
   for (const part of partsIn(history.program.parts)) {
     if (mayFail(part) && history.program.onError === 'retry') continue
     const ends = eventsOf({ events }, 'parts' in part ? 'joined' : 'resolved', part.name)
-    const changed = ends.find(({ text }) => text !== ends[0]?.text)
-    if (changed !== undefined && isUndecidable(history, part, changed.run)) continue
     const texts = [...new Set(ends.map(({ text }) => text))]
     history.must('EXACT-1', texts.length < 2, `${part.name} was ${texts.join(' and then ')}`)
   }

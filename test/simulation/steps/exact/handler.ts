@@ -26,7 +26,7 @@ export interface World {
   note(note: Note): void
   /** How often the function of this step has been called, in any run. */
   calls(name: string): number
-  pause(how: NonNullable<Step['awaits']>, name: string): Promise<void>
+  pause(how: NonNullable<Step['awaits']>): Promise<void>
   sleep(ms: number): Promise<void>
   write(value: string): unknown
 }
@@ -113,7 +113,7 @@ async function join({ is, parts }: Group, world: Scope): Promise<string> {
 
 async function take(part: Step, world: World): Promise<string> {
   const { name } = part
-  if (part.awaits !== undefined) await world.pause(part.awaits, name)
+  if (part.awaits !== undefined) await world.pause(part.awaits)
   if (part.writes === 'before') write(name, world)
   world.note({ is: 'begin', name })
   try {

@@ -42,8 +42,6 @@ export interface Run {
   /** It has them under other names, and has `defaults: '0.7'`. */
   readonly renames?: boolean
   readonly events: Event[]
-  /** The length of the ordinary await before each step that has one. */
-  readonly awaitsMs: Map<string, number>
 }
 
 export interface Event extends Note {
@@ -73,8 +71,8 @@ export class History {
     this.program = program
   }
 
-  start(given: Omit<Run, 'number' | 'events' | 'awaitsMs'>): Run {
-    const run = { ...given, number: this.runs.length + 1, events: [], awaitsMs: new Map() }
+  start(given: Omit<Run, 'number' | 'events'>): Run {
+    const run = { ...given, number: this.runs.length + 1, events: [] }
     this.runs.push(run)
     return run
   }

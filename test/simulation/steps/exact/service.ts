@@ -126,9 +126,7 @@ export class Service {
     const renames = edit === 'rename'
     const rehearses = this.#rehearsed.has(job)
     const given = { attemptsMade: job.attemptsMade, lacksSteps, renames }
-    const run = rehearses
-      ? { ...given, number: 0, events: [], awaitsMs: new Map() }
-      : history.start(given)
+    const run = rehearses ? { ...given, number: 0, events: [] } : history.start(given)
     const begun: string[] = []
     history.lastBegun = begun
     const note = (note: Note): void => {
@@ -168,12 +166,10 @@ export class Service {
       limit: this.#limit,
       has: name => (hasPatches ? isOnBranch(name) : has.some(change => change === changeOf(name))),
       calls: name => eventsOf(history, 'call', name).length,
-      pause: (how, name) => {
-        if (how === 'later' && eventsOf(history, 'threw').length === 0) return Promise.resolve()
-        const ms = this.#lengthOfAwait(how, random)
-        run.awaitsMs.set(name, ms ?? 0)
-        return this.#pause(ms, random)
-      },
+      pause: how =>
+        how === 'later' && eventsOf(history, 'threw').length === 0
+          ? Promise.resolve()
+          : this.#pause(this.#lengthOfAwait(how, random), random),
       sleep: ms => this.#clock.sleep(ms),
       write: value => job.write(value),
     })
