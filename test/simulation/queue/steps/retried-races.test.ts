@@ -10,6 +10,8 @@ interface Tools {
   flaky(): Promise<unknown>
   /** An ordinary await that takes this long in a retry, and no time before. */
   slow(ms: number): Promise<unknown>
+  /** An ordinary await that takes this long in every run. */
+  pause(ms: number): Promise<unknown>
 }
 
 const packed = ({ step }: Tools) => step.sleep('pack', 100).then(() => 'ship')
@@ -54,6 +56,20 @@ const races: Record<string, (tools: Tools) => Promise<string>> = {
     })
     return Promise.race([paid.then(() => packed(tools)), expired(tools)])
   },
+  'has a long await, and a rival that is called after the winner has ended': async tools => {
+    await tools.flaky()
+    const rival = tools.pause(500).then(() => expired(tools))
+    return Promise.race([tools.slow(10_000).then(() => packed(tools)), rival])
+  },
+  'has long awaits around a step that only a success leads to': tools => {
+    const paid = tools.flaky().then(async outcome => {
+      if (outcome instanceof Error) return
+      await tools.slow(10)
+      await tools.step.run('receipt', () => 1)
+      await tools.slow(10_000)
+    })
+    return Promise.race([paid.then(() => packed(tools)), expired(tools)])
+  },
   'has the step in its winning branch': withFlaky,
   'is won by the step itself': tools =>
     Promise.race([tools.flaky().then(() => 'ship'), expired(tools)]),
@@ -74,7 +90,7 @@ test.for(Object.entries(races))('a race that %s has one winner', ([, race]) =>
       const work = () => (++calls === 1 ? Promise.reject(new Error('down')) : clock.sleep(5_000))
       const flaky = () => step.run('flaky', work).catch(error => (failure = error))
       const slow = async (ms: number) => calls > 1 && (await clock.sleep(ms))
-      await act(step, await race({ step, flaky, slow }))
+      await act(step, await race({ step, flaky, slow, pause: ms => clock.sleep(ms) }))
       await step.sleep('settle', 5_000)
       if (failure !== undefined) throw failure
       await step.sleep('replay', 5_000)
@@ -135,23 +151,28 @@ test.for([10_000, 70_000])('a replay after the retry keeps a winner that is %i m
 )
 
 test.for([
-  ['alone', 0],
-  ['beside another branch', 2_000],
-] as const)('a late winner beats a rival that the failed attempt has not stored, %s', ([, ms]) =>
+  ['alone', {}],
+  ['beside another branch', { otherMs: 2_000 }],
+  ['behind nine older steps', { older: 9 }],
+  ['or called', { rivalMs: 2_000 }],
+] as const)('a late winner beats a rival that the failed attempt has not stored, %s', ([, form]) =>
   withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
+    const { otherMs = 0, older = 0, rivalMs = 0 }: Record<string, number> = form
     let calls = 0
     await deploy(async step => {
       const pay = async (): Promise<void> => {
         try {
           await step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
         } finally {
+          for (let i = 0; i < older; i++) void step.run(`older ${i}`, () => clock.sleep(20_000))
           const late = clock.sleep(calls > 1 ? 10_000 : 0).then(() => packed({ step } as Tools))
           // Its first call outlasts the attempt.
-          const rival = step.run('cancel?', () => clock.sleep(calls > 1 ? 0 : 100_000))
+          const cancel = () => step.run('cancel?', () => clock.sleep(calls > 1 ? 0 : 100_000))
+          const rival = rivalMs > 0 ? clock.sleep(rivalMs).then(cancel) : cancel()
           await act(step, await Promise.race([late, rival.then(() => 'cancel')]))
         }
       }
-      await Promise.all([pay(), ms > 0 && step.sleep('other', ms)])
+      await Promise.all([pay(), otherMs > 0 && step.sleep('other', otherMs)])
     })
     await add()
     for (let i = 0; i < 5; i++) await rest()
@@ -177,6 +198,47 @@ test('a retry waits only a second for a catch whose steps have had no rival', ()
     await add()
     expect(await job()).toMatchObject({ state: 'completed' })
     expect(seen).toEqual(['report', 'mail', 'log', 'flush'])
+  }))
+
+test('a retry that goes on with a new step waits no longer for a catch after a later await', () =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      try {
+        await step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
+      } catch (error) {
+        for (const name of ['report', 'mail']) await act(step, name)
+        throw error
+      }
+      await act(step, 'pack')
+      await clock.sleep(100)
+      await act(step, 'ship')
+    })
+    await add()
+    expect(await job()).toMatchObject({ state: 'completed' })
+    expect(seen).toEqual(['report', 'mail', 'pack', 'ship'])
+  }))
+
+test('a step that follows an await in place of a catch delays its job once', () =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
+    let calls = 0
+    await deploy(async step => {
+      try {
+        await step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
+      } catch (error) {
+        for (const name of ['report', 'mail']) await act(step, name)
+        throw error
+      }
+      for (const name of ['pack', 'label', 'ship']) {
+        await clock.sleep(100)
+        await act(step, name)
+        await step.sleep(`after ${name}`, 2_000)
+      }
+    })
+    await add()
+    for (let i = 0; i < 2; i++) await rest()
+    expect(await job()).toMatchObject({ state: 'completed' })
+    expect(seen).toEqual(['report', 'mail', 'pack', 'label', 'ship'])
   }))
 
 test('a deadline ends a loop that a retry has reached in place of a catch', () =>

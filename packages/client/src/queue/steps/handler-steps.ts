@@ -436,6 +436,7 @@ export class HandlerSteps implements Run {
       this.#expectUnnumbered(around => !this.turns.isReacting || around.some(isOpen))
     }
     if (machine.hasDueUndo(call, stored)) this.undo?.found(call.request)
+    if (!call.isInner) machine.replay.retries?.timed(name, this.turns.isReacting)
     const admission = machine.begin(call, stored)
     if (machine.unreached === undefined) this.#setUnreached(undefined)
     call.matched(stored)

@@ -156,6 +156,7 @@ export class StepTurns {
       return
     }
     if (this.#waitsForSlot(name)) return
+    if (isFixed) this.#winnerDueMs = undefined
     const hold = machine.timedOut()
     if (hold === undefined) return
     if (hold === 'skipped') this.#run.skipped()

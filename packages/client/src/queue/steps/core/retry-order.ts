@@ -26,6 +26,12 @@ export class RetryOrder {
   readonly #reactions = new Map<string, { readonly hasNew: boolean }>()
   /** The same by the `order` of the end that the calls have answered. */
   readonly #answers = new Map<number | undefined, { readonly hasNew: boolean }>()
+  /**
+   * The steps that the handler has called after an ordinary await. Undefined once one has waited
+   * in vain, or the handler has answered a retried step with a new one.
+   */
+  #late: Set<string> | undefined = new Set()
+  #isAfterRetried = false
   readonly #hasPlaces: boolean
   #hasNewEnd = false
   /** The run has waited in vain for a step that may have won a race. */
@@ -101,6 +107,12 @@ export class RetryOrder {
     this.#reactions.set(step.name, this.#reaction)
   }
 
+  /** Call after `begun`. `isPrompt`: in the turn of the last end. */
+  timed(name: string, isPrompt: boolean): void {
+    if (!isPrompt) this.#late?.add(name)
+    else if (this.#isAfterRetried && this.#reaction.hasNew) this.#late = undefined
+  }
+
   ended({ name }: JobStep): void {
     const retried = this.#called.get(name)
     this.#hasNewEnd ||= retried !== undefined && retried.order === undefined
@@ -142,13 +154,21 @@ export class RetryOrder {
     this.#isInOrder &&= this.holderOf(end) === undefined
     const retried = this.#called.get(end.name)
     if (retried !== undefined) this.#stopWaiting(retried)
+    this.#isAfterRetried = retried !== undefined
     this.#reaction = { hasNew: false }
     this.#answers.set(end.order, this.#reaction)
   }
 
   /** Whether both were open at once, and the handler went on from `winner` without the other. */
   #mayHaveLostTo(winner: JobStep, end: JobStep): boolean {
-    return this.#hasWaited ? this.hasLostTo(winner, end) : this.#hasGoneOn(winner, end)
+    if (this.#hasWaited) return this.hasLostTo(winner, end)
+    return this.#hasGoneOn(winner, end) || this.#mayBeLateRival(winner, end)
+  }
+
+  /** Whether the handler may have gone on from `winner` while the other's branch was in an await. */
+  #mayBeLateRival({ order: won = never, mayMove }: JobStep, end: JobStep): boolean {
+    if (!mayMove || !this.#late?.has(end.name)) return false
+    return (this.#rowOf(end)?.after ?? never) >= won && this.#steps.some(each => each.after === won)
   }
 
   /**
@@ -191,6 +211,7 @@ export class RetryOrder {
   timedOut(holder: JobStep, end: JobStep): void {
     this.#minGapMs ||= this.waitForWinnerMs(holder, end) ?? 0
     this.#hasWaited ||= this.#hasGoneOn(holder, end)
+    if (this.#mayBeLateRival(holder, end)) this.#late = undefined
     this.#isInOrder = false
     this.#stopWaiting(holder)
   }

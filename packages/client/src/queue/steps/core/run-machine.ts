@@ -75,7 +75,8 @@ function skipped({ name, kind }: Call): JobStep {
   return { name, kind, startedAt: 0, order: Number.MAX_SAFE_INTEGER }
 }
 
-const maxRivals = 8
+/** A row has room for 32 notes, and one may be `caughtUp`. */
+const maxRivals = 31
 
 export class RunMachine<C extends Call> {
   readonly replay: StepReplay<C>
