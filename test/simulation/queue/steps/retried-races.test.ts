@@ -102,6 +102,30 @@ test.for(Object.entries(races))('a race that %s has one winner', ([, race]) =>
   }),
 )
 
+test('a retried winner stays after the only step that followed it has ended in the retry', () =>
+  withBuilds({}, async ({ deploy, add, job, rest }) => {
+    const calls = { flaky: 0, mail: 0 }
+    const winners = new Set<string>()
+    await deploy(async step => {
+      const work = (name: keyof typeof calls) => () =>
+        ++calls[name] > 1 || Promise.reject(new Error('down'))
+      const flaky = step.run('flaky', work('flaky'))
+      const deadline = step.sleep('deadline', 100)
+      const ended = flaky.catch(() => {}).then(() => 'ship')
+      winners.add(await Promise.race([ended, deadline.then(() => 'cancel')]))
+      await deadline
+      // The first attempt leaves it in a back-off.
+      const backoff = { type: 'fixed', delay: 1_000 } as const
+      const mail = step.run('mail', work('mail'), { attempts: 2, backoff })
+      await Promise.all([flaky, mail])
+      await step.sleep('replay', 5_000)
+    })
+    await add()
+    await rest()
+    expect(await job()).toMatchObject({ state: 'completed' })
+    expect([...winners]).toEqual(['ship'])
+  }))
+
 test('the steps of a catch keep no job from completing after its retry', () =>
   withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
     let calls = 0

@@ -55,7 +55,9 @@ export class StepReplay<Call> {
       if (step.mayMove) this.#movable = (this.#movable ?? new Set()).add(step)
       else if (step.after !== undefined) this.#expected.push(step)
     }
-    if (this.#movable !== undefined) this.retries = new RetryOrder(steps, isRemoved)
+    // A movable step that ends in the retry gets a fixed place, and may have been the only one.
+    if (this.#movable !== undefined || steps.some(({ firstOrder }) => firstOrder !== undefined))
+      this.retries = new RetryOrder(steps, isRemoved)
     if (this.#stored.size < steps.length)
       for (const calls of this.#stored.values()) calls.sort(byLastCall)
     this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
