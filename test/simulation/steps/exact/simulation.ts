@@ -133,6 +133,8 @@ class Site implements Surroundings {
       checkEdited(history, (await this.#queue.getJob(history.id)) as JobDetails, edit)
     if (edit !== 'patch')
       await this.#deploy({ edit: undefined, has: ['listed', 'unlisted'], lists: [] })
+    // A job that was held may only now begin its long sleep.
+    if (edit === 'rename') await this.#clock.sleep(400_000)
   }
 
   /** A job that has begun without the mark keeps plain JSON values. */
