@@ -74,6 +74,25 @@ test("a tenant's form changes only the fields that the user has changed", async 
   expect((await acme())?.limiter).toBeUndefined()
 })
 
+test('a form keeps the half of a rate that someone else has changed since it opened', async () => {
+  const limiter = (max: number) => ({ limiter: { max, duration: 60_000 } })
+  await using queue = await kafka.queue('shared', limiter(100))
+  await queue.setGroup('acme', limiter(100))
+  const changePeriod = async (tab: string, opener: string, meanwhile: () => Promise<unknown>) => {
+    await open(`shared?tab=${tab}`)
+    await press(opener)
+    await dialog().waitFor()
+    await meanwhile()
+    await send({ Period: '2m' })
+    await dialog().waitFor({ state: 'detached' })
+  }
+  await changePeriod('settings', 'Change limiter', () => queue.overrideSettings(limiter(5)))
+  await changePeriod('groups', 'Edit acme', () => queue.setGroup('acme', limiter(5)))
+  const { groups } = await queue.getGroups({ id: 'acme' })
+  const merged = { limiter: { max: 5, duration: 120_000 } }
+  expect([await queue.getSettings(), ...groups]).toMatchObject([merged, merged])
+})
+
 test("a job's form does not accept an emptied field, which it could not apply", async () => {
   await using queue = await kafka.queue('updates')
   await queue.add('job', 1, { jobId: 'a', attempts: 4 })
@@ -154,6 +173,8 @@ test('the Settings tab changes each setting, and no other', async () => {
   await rows('Settings').toContainEqual(expect.stringMatching(/^Partitions\s.*\t2\t/))
   await submit('Change concurrency', { Jobs: '' })
   expect(await queue.getSettings()).toMatchObject({ concurrency: false })
+  await submit('Change retention', { Duration: 'none' })
+  expect(await queue.getSettings()).not.toHaveProperty('retention')
 
   for (const [name, fields, error] of [
     ['partitions', { Number: '1' }, /2 partitions/],

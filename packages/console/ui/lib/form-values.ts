@@ -22,6 +22,14 @@ export function exact(ms = 0): string {
   return ms > 0 ? `${ms / size}${unit}` : ''
 }
 
+/** In the hour that repeats when summer time ends, the time keeps the UTC offset of `nearMs`. */
+export function localTimeNear(text: string, nearMs: number | null): number {
+  const offsetAt = (ms: number): number => new Date(ms).getTimezoneOffset() * 60_000
+  const offsetMs = offsetAt(nearMs ?? Date.now())
+  const ms = Date.parse(`${text}Z`) + offsetMs
+  return offsetAt(ms) === offsetMs ? ms : Date.parse(text)
+}
+
 /** Parses lines of `name=value`. `what` names the field in the error. */
 export function pairsOf(text: string, what: string): { name: string; value: string }[] {
   const lines = text.split(/\r?\n/).filter(line => line.trim() !== '')

@@ -8,7 +8,7 @@ import { Checkbox, Input, TextArea } from '../../components/fields.tsx'
 import { Notice } from '../../components/states.tsx'
 import { Plain, Strong } from '../../components/text.tsx'
 import { change, queueUrl, request } from '../../lib/api.ts'
-import { exact, textOf } from '../../lib/form-values.ts'
+import { exact, localTimeNear, textOf } from '../../lib/form-values.ts'
 import { count, dateTime } from '../../lib/format.ts'
 import { isJson } from '../../lib/payload-text.ts'
 import { href } from '../../lib/route.ts'
@@ -161,7 +161,7 @@ export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
       priority: changed('priority'),
       attempts: changed('attempts'),
       timeout: text('timeout') === before.timeout ? undefined : text('timeout'),
-      runAt: changed('runAt', Date.parse),
+      runAt: changed('runAt', text => localTimeNear(text, job.time)),
     }
     if (Object.values(changes).every(value => value === undefined)) return 'Nothing was changed'
     await changeJob(queue, { id, action: 'update', ...changes })

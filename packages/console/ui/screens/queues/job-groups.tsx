@@ -10,7 +10,7 @@ import { CursorList, SearchCard } from '../../components/paged-list.tsx'
 import { Empty } from '../../components/states.tsx'
 import { actionsColumn, type Column } from '../../components/table.tsx'
 import { Plain, Strong, TextLink } from '../../components/text.tsx'
-import { change, queueUrl } from '../../lib/api.ts'
+import { change, queueUrl, request } from '../../lib/api.ts'
 import { exact, textOf } from '../../lib/form-values.ts'
 import { count, dash } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
@@ -141,31 +141,38 @@ export function PauseGroupButton({ queue, id, noun }: Record<'queue' | 'id' | 'n
 
 const statuses = { running: 'Its jobs may start', paused: 'Paused' }
 
-/** Without `group`, what the tenant has is unknown, and each field starts as unchanged. */
-function GroupDialog({ queue, group }: { queue: string; group?: JobGroup }) {
-  const { concurrency, limiter } = group ?? {}
-  const before = {
+function fieldsOf({ concurrency, limiter }: Partial<JobGroup> = {}) {
+  return {
     concurrency: concurrency === undefined ? '' : `${concurrency || 0}`,
     max: limiter === undefined ? '' : `${limiter ? limiter.max : 0}`,
     duration: exact(limiter ? limiter.duration : 1_000),
   }
+}
+
+/** Without `group`, what the tenant has is unknown, and each field starts as unchanged. */
+function GroupDialog({ queue, group }: { queue: string; group?: JobGroup }) {
+  const before = fieldsOf(group)
   const save = async (form: FormData): Promise<string> => {
+    const id = group?.id ?? textOf(form, 'id')
     const isSame = (name: keyof typeof before): boolean => textOf(form, name) === before[name]
-    const limit = (name: string): number | false | null =>
-      form.get(name) === '' ? null : Number(form.get(name)) || false
+    // A rate is written whole, and someone else may have changed its other field by now.
+    const page = group && (await request<JobGroupPage>('GET', queueUrl(queue, '/groups', { id })))
+    const now = fieldsOf(page?.items[0])
+    const text = (name: keyof typeof before) => (isSame(name) ? now[name] : textOf(form, name))
+    const limit = (name: keyof typeof before): number | false | null =>
+      text(name) === '' ? null : Number(text(name)) || false
     const [status, max] = [textOf(form, 'status'), limit('max')]
     if (max === null && isSame('max') && !isSame('duration')) {
       throw new Error('A period needs a number of jobs.')
     }
     const rate: JobGroupRequest['limiter'] =
-      typeof max === 'number' ? { max, duration: textOf(form, 'duration') } : max
+      typeof max === 'number' ? { max, duration: text('duration') } : max
     const changes: Omit<JobGroupRequest, 'id'> = {
       ...(status !== '' && { paused: status === 'paused' }),
       ...(!isSame('concurrency') && { concurrency: limit('concurrency') }),
       ...(!(isSame('max') && isSame('duration')) && { limiter: rate }),
     }
     if (Object.keys(changes).length === 0) return 'Nothing was changed'
-    const id = group?.id ?? textOf(form, 'id')
     await change('POST', queueUrl(queue, '/groups'), { id, ...changes })
     return 'Saved the changes'
   }

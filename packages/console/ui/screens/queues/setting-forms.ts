@@ -26,8 +26,8 @@ export const partitionsForm: SettingForm = {
 
 export const retentionForm: SettingForm = {
   fields: (ms: number) => ({ Duration: exact(ms) }),
-  value: text => (text === '0' ? 0 : text),
-  hint: 'Such as 12h or 30d. What is older is deleted.',
+  value: text => (/^(?:0|none)$/i.test(text) ? 0 : text),
+  hint: 'Such as 12h, 30d or none. What is older is deleted.',
 }
 
 export const limitForm: SettingForm = {

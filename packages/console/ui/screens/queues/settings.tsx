@@ -16,7 +16,7 @@ import { Badge, Card, EmptyCard, Facts } from '../../components/layout.tsx'
 import { Loaded } from '../../components/states.tsx'
 import { actionsColumn, type Column, Table } from '../../components/table.tsx'
 import { Plain, RowProblem } from '../../components/text.tsx'
-import { change, queueUrl } from '../../lib/api.ts'
+import { change, queueUrl, request } from '../../lib/api.ts'
 import { textOf } from '../../lib/form-values.ts'
 import { bytes, count, duration, percent, plural } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
@@ -151,9 +151,15 @@ function Change({ queue, setting: { name, value } }: { queue: string; setting: S
   if (form === undefined) return null
   const fields = Object.entries(form.fields(value as never))
   const submit = async (given: FormData): Promise<string> => {
-    const wanted = form.value(...fields.map(([label]) => textOf(given, label).trim()))
-    const shown = form.value(...fields.map(([, text]) => text))
-    if (JSON.stringify(wanted) === JSON.stringify(shown)) return 'Nothing was changed'
+    // A setting is written whole, and someone else may have changed its other fields by now.
+    const { items } = await request<SettingList>('GET', queueUrl(queue, '/settings'))
+    const now = form.fields((items.find(each => each.name === name)?.value ?? value) as never)
+    const merged = fields.map(([label, shown]) => {
+      const text = textOf(given, label).trim()
+      return text === shown ? (now[label] ?? text) : text
+    })
+    const [wanted, stored] = [form.value(...merged), form.value(...Object.values(now))]
+    if (JSON.stringify(wanted) === JSON.stringify(stored)) return 'Nothing was changed'
     const body: SettingRequest = { name, action: 'set', value: wanted }
     await change('POST', queueUrl(queue, '/setting'), body)
     return `Changed ${name}`

@@ -165,7 +165,7 @@ export class RetryOrder {
     return this.#hasGoneOn(winner, end) || this.#mayBeLateRival(winner, end)
   }
 
-  /** Whether the handler may have gone on from `winner` while the other's branch was in an await. */
+  /** Whether the handler may have gone on from `winner` while the other was behind an await. */
   #mayBeLateRival({ order: won = never, mayMove }: JobStep, end: JobStep): boolean {
     if (!mayMove || !this.#late?.has(end.name)) return false
     return (this.#rowOf(end)?.after ?? never) >= won && this.#steps.some(each => each.after === won)
