@@ -128,7 +128,8 @@ export function holdText({ step, reason, newStep, error }: JobHold): {
       'Start a worker of the build that has stored the step, or keep both paths with step.patched. ' +
       'If other jobs have taken the new path, name one of its steps in the option impliedBy. ' +
       'List the step in removedSteps only if it is gone or has moved: a renamed one would run again. ' +
-      "If the worker's log says that the replay fails, correct that error instead.",
+      "If the worker's log says that the replay fails, correct that error instead. " +
+      'If the handler is only slow in an await outside steps, the job goes on by itself.',
   }
 }
 
