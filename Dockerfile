@@ -1,12 +1,12 @@
 # The image of deploy/kubernetes.yaml: `docker build -t your-registry/klamm:0.10.0 .`
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /source
 COPY . .
 RUN npm run build
 RUN npm install --global --prefix /opt/klamm --ignore-scripts ./dist/klamm-[0-9]*.tgz
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /opt/klamm /usr/local
 # A new Docker volume that is mounted here gets this owner.
 RUN install -d -o 1000 -g 1000 /var/lib/klamm

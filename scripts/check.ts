@@ -43,9 +43,6 @@ function types(name: string, project: string): Step {
 const wholeChecks: readonly Step[] = [
   types('types', 'tsconfig.json'),
   types('pure types', 'tsconfig.pure.json'),
-  // Node 20's library and types, plus the globals that the build substitutes
-  // (docs/internals/design/runtime.md#the-bundle).
-  types('Node 20', 'tsconfig.packages.json'),
   types('UI types', 'packages/console/ui'),
   { name: 'knip', command: 'knip', args: [] },
 ]

@@ -90,7 +90,7 @@ const nodeImporters: readonly Permission[] = [
   { files: ['packages/base/src/node/**'], why: 'the real Env' },
   { files: testFiles, why: 'tests and their tools' },
   {
-    files: ['packages/protocol/src/records/{compression,zlib-codecs,native-codecs,zstd-wasm}.ts'],
+    files: ['packages/protocol/src/records/{compression,zlib-codecs,native-codecs}.ts'],
     why: 'compression is deterministic',
   },
   {

@@ -1,5 +1,5 @@
 // Prepares a checkout for the npm scripts: installs the locked dependencies, and makes sure that
-// `node` in a script is version 24 or newer (docs/internals/design/runtime.md#the-bundle). It runs
+// `node` in a script is version 26 or newer (docs/internals/design/runtime.md#the-bundle). It runs
 // on whatever Node the user has, so it is plain JavaScript.
 
 const { spawnSync } = require('node:child_process')
@@ -8,7 +8,7 @@ const { join } = require('node:path')
 
 const root = join(__dirname, '..')
 const pinnedNode = join(root, 'node_modules', '.bin', 'node')
-const neededMajor = 24
+const neededMajor = 26
 
 /** Returns the Node binary that scripts will run on. Exits if the checkout cannot be used. */
 function setUp(installFlags = []) {

@@ -31,24 +31,24 @@ function setUp(platform: string, version: string, args: string[] = [], env = {})
 }
 
 const works = { status: 0, stderr: '', hasInstalled: true }
-const sentence = expect.stringMatching(/^Install Node.js 24 or newer .* Node.js 22.3.0, .*\.\n$/)
+const sentence = expect.stringMatching(/^Install Node.js 26 or newer .* Node.js 24.3.0, .*\.\n$/)
 
-test('on macOS, uses the system Node 24, and prints install instructions if Node is older', () => {
-  expect(setUp('darwin', '22.3.0')).toEqual({ status: 1, stderr: sentence, hasInstalled: false })
-  expect(setUp('darwin', '24.0.0')).toEqual(works)
+test('on macOS, uses the system Node 26, and prints install instructions if Node is older', () => {
+  expect(setUp('darwin', '24.3.0')).toEqual({ status: 1, stderr: sentence, hasInstalled: false })
+  expect(setUp('darwin', '26.0.0')).toEqual(works)
 })
 
 test('on Windows, nothing is installed, and the error names WSL', () => {
   const refused = { status: 1, stderr: expect.stringContaining('use WSL'), hasInstalled: false }
   const npm = { npm_config_user_agent: 'npm/11', npm_command: 'install' }
-  expect(setUp('win32', '24.0.0', ['platform'])).toEqual(refused)
-  expect(setUp('win32', '22.3.0', ['prepare'], npm)).toEqual(refused)
+  expect(setUp('win32', '26.0.0', ['platform'])).toEqual(refused)
+  expect(setUp('win32', '24.3.0', ['prepare'], npm)).toEqual(refused)
   expect(setUp('linux', '20.19.0', ['platform'])).toEqual({ ...works, hasInstalled: false })
 })
 
 test.each([
-  ['24.0.0', works],
-  ['22.3.0', { status: 1, stderr: sentence, hasInstalled: true }],
+  ['26.0.0', works],
+  ['24.3.0', { status: 1, stderr: sentence, hasInstalled: true }],
 ])('a pinned Node that cannot run, as on Alpine, does not hide Node %s', (version, outcome) => {
   writeFileSync(pinned(), '#!/missing/loader\n', { mode: 0o755 })
   expect(setUp('linux', version)).toEqual(outcome)

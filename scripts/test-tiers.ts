@@ -120,7 +120,6 @@ export const slow: readonly string[] = [
   'scripts/alerts',
   'scripts/api-reference',
   'scripts/make-release',
-  'scripts/package-runtime',
   'test/authorization/authorization',
   'test/chaos/host-faults',
   'test/fuzz/fuzz',

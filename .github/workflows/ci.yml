@@ -28,7 +28,7 @@ jobs:
           # The upgrade tests take earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
-      # The oldest Node that a clone supports. The scripts install the one that they run on.
+      # The oldest Node that can set up a clone. The scripts install the one that they run on.
       - uses: actions/setup-node@v6
         with:
           node-version: 20
@@ -47,6 +47,6 @@ jobs:
       # The scripts install their own Node only on Linux.
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm run build
       - run: npm test

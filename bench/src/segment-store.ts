@@ -169,7 +169,7 @@ async function reading(batchBytes: number): Promise<Comparison> {
 }
 
 function readAll(log: Log): void {
-  for (let offset = 0; offset < log.logEndOffset; ) {
+  for (let offset = 0; offset < log.logEndOffset;) {
     offset = log.read(offset, readBytes, log.logEndOffset, true).nextOffset
   }
 }

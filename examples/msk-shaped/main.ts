@@ -51,7 +51,7 @@ try {
     }
   })()
 
-  for (let grown = 0; grown < 2; ) {
+  for (let grown = 0; grown < 2;) {
     await sleep(200)
     const { operations = [] } = (await cluster.status()) ?? {}
     grown = operations.filter(({ kind, state }) => kind === 'expand' && state === 'done').length

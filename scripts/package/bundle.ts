@@ -56,15 +56,10 @@ const bytesOfNode =
 
 const runtime = (name: string): string => join(import.meta.dirname, 'runtime', `${name}.ts`)
 
-/** The module and export for each global that Node 20 lacks or that a plugin introduces. */
+/** The module and export for each global that jsdom replaces or that a plugin introduces. */
 const substitutes: Record<string, [string, string]> = {
-  'Promise.withResolvers': [runtime('promises'), 'withResolvers'],
-  'Promise.try': [runtime('promises'), 'promiseTry'],
-  'Map.groupBy': [runtime('group-by'), 'groupBy'],
   AbortController: [runtime('abort-controller'), 'Controller'],
   'AbortSignal.any': [runtime('abort-controller'), 'anySignal'],
-  DisposableStack: [runtime('disposable-stacks'), 'SyncStack'],
-  AsyncDisposableStack: [runtime('disposable-stacks'), 'AsyncStack'],
   __AnyBytes: [runtime('any-bytes'), 'AnyBytes'],
   __Err: [runtime('any-error'), 'AnyError'],
   __libraryGlobals: [runtime('library-globals'), 'libraryGlobals'],
@@ -106,7 +101,8 @@ async function generate(built: Package): Promise<OutputChunk[]> {
     input: { ...built.entries, ...Object.fromEntries(programs), ...built.modules },
     external: (id, importer) => isExternal(built, id, importer),
     plugins: [libraryPatches, yamlModules, plainMembers, errorsOfAnyRealm, bytesOfAnyRealm],
-    transform: { target: 'node20.19', inject: substitutes },
+    // This compiles `using`, so that the parsers of bundlers and file tracers need not know it.
+    transform: { target: 'es2025', inject: substitutes },
     // See `codeSplitting`.
     checks: { eval: false, pluginTimings: false },
     platform: 'node',

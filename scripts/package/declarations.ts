@@ -31,6 +31,14 @@ const privateMember = /^( +)\/\*\*(?:(?!\*\/)[\s\S])*@private\b.*(?:\n.*)*?\n\1\
  */
 const definitionTypes = { name: 'definitions.d', test: /client[\\/]src[\\/]define[\\/]/ }
 
+/** The plugin generates nothing, but its other generators would need a tsconfig. */
+const onlyBundling = {
+  dtsInput: true,
+  emitDtsOnly: true,
+  tsconfig: false,
+  generator: 'oxc',
+} as const
+
 /** Writes a declaration file for each source file of packages/ to `directory`. */
 export function emitDeclarations(directory: string): void {
   const compiler = join(repositoryRoot, 'node_modules', '.bin', 'tsc')
@@ -61,7 +69,7 @@ export async function bundleDeclarations(
   await using build = await rolldown({
     cwd: repositoryRoot,
     input: Object.fromEntries(inputs),
-    plugins: [emittedFiles(emitted), dts({ dtsInput: true, emitDtsOnly: true, tsconfig: false })],
+    plugins: [emittedFiles(emitted), dts(onlyBundling)],
     treeshake: { moduleSideEffects: false },
     checks: { pluginTimings: false },
     // The group below needs the first option. The second keeps shared types out of the entries.

@@ -31,7 +31,7 @@ export interface Package {
   readonly dependencies: readonly string[]
 }
 
-const codecs = ['@bokuweb/zstd-wasm', '@node-rs/crc32', 'lz4-napi', 'snappy']
+const codecs = ['@node-rs/crc32', 'lz4-napi', 'snappy']
 
 const jobThread = { 'job-thread': 'packages/client/src/queue/working/threads/job-thread.ts' }
 
@@ -72,9 +72,6 @@ export const client: Package = {
   modules: jobThread,
   dependencies: [...codecs, 'piscina'],
 }
-
-/** The Node versions that built packages run on: the oldest minor version of each major one. */
-export const oldestNodes = { 20: 19, 22: 11 } as const
 
 export function manifestIn(path: string): Manifest {
   return JSON.parse(readFile(join(path, 'package.json'))) as Manifest

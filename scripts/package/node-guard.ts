@@ -1,13 +1,14 @@
 // The first code that a built package runs. It is written in syntax that every Node version parses,
 // so that an unsupported one gets a sentence in place of a syntax error.
 
-import { oldestNodes } from './entries.ts'
+const oldestMajor = 26
 
-export const supportedNodes = `^20.${oldestNodes[20]}.0 || >=22.${oldestNodes[22]}.0`
+export const supportedNodes = `>=${oldestMajor}`
 
-const check = `var node = process.versions.node.split('.').map(Number)
-var isSupported = node[0] > 22 || node[1] >= ${JSON.stringify(oldestNodes)}[node[0]]
-var problem = 'Klamm needs Node.js 20.${oldestNodes[20]}, 22.${oldestNodes[22]} or newer, but this is Node.js ' + process.versions.node + '.'
+/** Bun and Deno report the version of Node that they imitate. `checkRuntime` knows their own. */
+const check = `var versions = process.versions
+var isSupported = parseInt(versions.node, 10) >= ${oldestMajor} || versions.bun || versions.deno
+var problem = 'Klamm needs Node.js ${oldestMajor} or newer, but this is Node.js ' + versions.node + '.'
 `
 
 export const commandGuard = `${check}if (!isSupported) {
@@ -16,12 +17,9 @@ export const commandGuard = `${check}if (!isSupported) {
 }
 `
 
-/** Node 20 and 22 define the two symbols only in the main realm; Jest runs tests in another. */
 export const libraryGuard = `${check}if (!isSupported) {
   var error = new Error(problem)
   error.stack = problem
   throw error
 }
-if (!Symbol.dispose) Object.defineProperty(Symbol, 'dispose', { value: Symbol.for('nodejs.dispose') })
-if (!Symbol.asyncDispose) Object.defineProperty(Symbol, 'asyncDispose', { value: Symbol.for('nodejs.asyncDispose') })
 `

@@ -189,7 +189,7 @@ class Intruder {
     const { world, cluster, random, tally } = this.#options
     const env = world.node(this.#host).start()
     const never = new AbortController().signal
-    for (let asked = 0; asked < count && tally.violations.length === 0; ) {
+    for (let asked = 0; asked < count && tally.violations.length === 0;) {
       const brokerId = random.pick(brokerIds)
       this.#principal = random.chance(0.5) ? 'User:alice' : 'User:ANONYMOUS'
       const isUser = this.#principal === 'User:alice'

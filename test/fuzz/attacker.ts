@@ -54,7 +54,7 @@ export class Attacker {
   /** Resolves after sending `frames` frames. Violations are added to the tally. */
   async attack(frames: number): Promise<void> {
     const { env, address, random, tally, isAlive } = this.#options
-    for (let sent = 0; sent < frames && isAlive(); ) {
+    for (let sent = 0; sent < frames && isAlive();) {
       const stream = await env.network.connect(address).catch(() => undefined)
       // The broker has crashed, which `fuzz` reports.
       if (stream === undefined) return

@@ -114,13 +114,4 @@ export interface End extends Happening {
 }
 
 export type HistoryEvent =
-  | Invoke
-  | Ok
-  | NotOk
-  | Poll
-  | Assign
-  | Own
-  | Complete
-  | Compact
-  | Copy
-  | End
+  Invoke | Ok | NotOk | Poll | Assign | Own | Complete | Compact | Copy | End

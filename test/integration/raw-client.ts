@@ -24,7 +24,7 @@ export class RawClient implements Disposable {
     const [host, port] = server.split(':')
     this.#socket = tls ? tlsConnect(Number(port), host, tls) : connect(Number(port), host)
     this.#socket.on('data', chunk => {
-      this.#frames.push(chunk)
+      this.#frames.push(chunk as Buffer)
       for (let frame = this.#frames.next(); frame; frame = this.#frames.next()) {
         this.#waiting.shift()?.resolve(frame)
       }

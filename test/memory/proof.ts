@@ -93,7 +93,7 @@ async function writeAndRead(servers: readonly string[], recordsMiB: number): Pro
   const count = Math.ceil((2 * recordsMiB) / bulkPartitions.length)
   const each = async (partition: number): Promise<void> => {
     using to = new Connections(servers)
-    for (let written = 0; written < count; ) {
+    for (let written = 0; written < count;) {
       const inFlight = Array.from({ length: Math.min(4, count - written) }, () =>
         produce(to, partition, batch),
       )
@@ -103,7 +103,7 @@ async function writeAndRead(servers: readonly string[], recordsMiB: number): Pro
       }
     }
     using _stalled = stalledReaders(servers, partition)
-    for (let readCount = 0; readCount < count; ) {
+    for (let readCount = 0; readCount < count;) {
       const { error, response } = await to.ask(
         Fetch,
         12,

@@ -168,7 +168,7 @@ function contentAfter(
 
 function* sectorsOf(write: Extract<Change, { kind: 'write' }>): Generator<Change> {
   const { offset, bytes } = write
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = Math.min(bytes.length, at + sectorBytes - ((offset + at) % sectorBytes))
     yield { ...write, offset: offset + at, bytes: bytes.subarray(at, end) }
     at = end

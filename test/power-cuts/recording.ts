@@ -63,7 +63,7 @@ export function readRecording(recorded: Uint8Array): readonly DiskEvent[] {
   const view = new DataView(recorded.buffer, recorded.byteOffset, recorded.byteLength)
   const text = new TextDecoder()
   const events: DiskEvent[] = []
-  for (let at = 0; at < recorded.length; ) {
+  for (let at = 0; at < recorded.length;) {
     const kind = kinds[view.getUint32(at, true)]
     const pathBytes = view.getUint32(at + 4, true)
     const about = Number(view.getBigUint64(at + 8, true))

@@ -88,12 +88,12 @@ export async function untilReady<T>(call: () => Promise<T>): Promise<T> {
 const cache = fileURLToPath(new URL('../../node_modules/.cache/queues/', import.meta.url))
 
 export const peerVersions = {
-  amqplib: '2.4.4',
-  bullmq: '6.9.0',
+  amqplib: '2.4.6',
+  bullmq: '6.9.14',
   ioredis: '6.2.0',
   nats: '2.29.3',
   pg: '8.23.1',
-  'pg-boss': '12.40.0',
+  'pg-boss': '12.45.0',
 }
 
 /** Installs the peers outside the workspace, so that only this benchmark downloads them. */

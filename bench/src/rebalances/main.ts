@@ -53,7 +53,7 @@ async function deploy(): Promise<Line[]> {
     peersIn(stack).map((peer, i) => peer.ask({ kind: 'deploy', brokers, topic, groupId: `g${i}` })),
   )
   const producer = cluster.client().producer()
-  for (let sequence = 0; !(await Promise.race([results, sleep(200)])); ) {
+  for (let sequence = 0; !(await Promise.race([results, sleep(200)]));) {
     const nowMs = Date.now()
     const messages = Array.from({ length: 24 }, (_, partition) => {
       return { partition, value: `${sequence++} ${nowMs}` }

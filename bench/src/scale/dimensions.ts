@@ -151,14 +151,14 @@ async function fillProducers({ admin }: Clients, size: number): Promise<void> {
   const leader = brokers.find(({ brokerId }) => brokerId === topic?.partitions[0]?.leaderId)
   const socket = connect(leader?.port ?? 0, leader?.host)
   const frames = new FrameReader()
-  socket.on('data', chunk => frames.push(chunk))
+  socket.on('data', (chunk: Buffer) => frames.push(chunk))
   const [version, window, firstId] = [9, 100, 1_000_000]
   for (let first = 0; first < size; first += window) {
     for (const i of range(window)) {
       const body = produceRequest(firstId + first + i)
       socket.write(Buffer.concat(encodeRequest(Produce, version, i, 'bench', body)))
     }
-    for (let received = 0; received < window; ) {
+    for (let received = 0; received < window;) {
       const frame = frames.next()
       if (frame === undefined) {
         await once(socket, 'data')

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { BufferOwner, BufferPool, giveTo, keep, pin, release, retain, unpin } from './buffers.ts'
 
 function poolOf(maxSpareBytes = 10_000) {
@@ -59,20 +59,6 @@ test('small, foreign and kept buffers are never detached', () => {
   giveTo(undefined, all[2]!)
   for (const bytes of [...all, ...all]) release(bytes)
   expect([...all.map(({ length }) => length), pool.totalBytes]).toEqual([99, 1_000, 1_000, 0])
-})
-
-test.each([
-  ['Node 20', structuredClone, 0],
-  ['jsdom', undefined, 1_000],
-  ['a polyfill', (value: unknown) => JSON.parse(JSON.stringify(value)), 1_000],
-])('without transfer, only detached memory is reused: %s', (_, clone, length) => {
-  vi.stubGlobal('structuredClone', clone)
-  onTestFinished(() => void vi.unstubAllGlobals())
-  const { pool } = poolOf()
-  const bytes = pool.take(1_000)
-  Object.assign(bytes.buffer, { transfer: undefined })
-  release(bytes)
-  expect([bytes.length, pool.totalBytes]).toEqual([length, length === 0 ? 1_024 : 0])
 })
 
 test('an owner releases its references once', () => {

@@ -237,21 +237,13 @@ export function freeBuffer(buffer: ArrayBuffer): void {
   detach(buffer, 0)
 }
 
-/** Node 20 has no `transfer`. */
-type Transferable = ArrayBuffer & { transfer?(byteLength: number): ArrayBuffer }
-declare function structuredClone<T>(value: T, options: { transfer: ArrayBuffer[] }): T
-
 /** Empties the views. Returns the same memory under a new object, unless `keptBytes` is 0. */
-function detach(buffer: Transferable, keptBytes: number): ArrayBuffer | undefined {
+function detach(buffer: ArrayBuffer, keptBytes: number): ArrayBuffer | undefined {
   try {
-    if (buffer.transfer !== undefined) return buffer.transfer(keptBytes)
-    // A test environment may lack it, or have replaced it with a function that only copies.
-    if (typeof structuredClone !== 'function') return undefined
-    const moved = structuredClone(keptBytes > 0 ? buffer : null, { transfer: [buffer] })
-    return buffer.byteLength === 0 ? (moved ?? undefined) : undefined
+    return buffer.transfer(keptBytes)
   } catch (error) {
     // The runtime may forbid it for a buffer of its own, such as a chunk of a TLS socket.
-    if (!['TypeError', 'DataCloneError'].includes((error as Error).name)) throw error
+    if ((error as Error).name !== 'TypeError') throw error
     return undefined
   }
 }

@@ -27,7 +27,7 @@ class Thread {
   }
 
   run(seconds: number, garbagePerSecond: number, busyFraction: number): void {
-    for (const endMs = this.#nowMs + seconds * 1_000; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + seconds * 1_000; this.#nowMs < endMs;) {
       const ms = this.#policy.nextCheckMs
       this.#nowMs += ms
       this.#activeMs += ms * busyFraction

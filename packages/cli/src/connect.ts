@@ -41,7 +41,7 @@ export async function connect(admin: Admin, options: ConnectOptions): Promise<vo
   const deadlineMs = nodeClock.monotonicMs() + options.timeout * 1_000
   let lastFailure: KafkaError | undefined
   let hasProbed = false
-  for (let timeoutMs = options.timeout * 1_000; timeoutMs > 0; ) {
+  for (let timeoutMs = options.timeout * 1_000; timeoutMs > 0;) {
     try {
       // This loop needs no delay of its own: the client backs off between attempts.
       return await admin.connect({ timeoutMs, failFast: true })

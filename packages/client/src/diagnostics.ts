@@ -69,8 +69,8 @@ export interface StepEvent extends Pick<ProcessEvent, 'clientId' | 'around'> {
 
 const prefix = 'klamm:client:'
 
-const tracing = <E extends object>(name: string): TracingChannel<unknown, E> =>
-  tracingChannel<unknown, E>(`${prefix}${name}`)
+const tracing = <E extends object>(name: string): TracingChannel<E, unknown> =>
+  tracingChannel<E, unknown>(`${prefix}${name}`)
 const plain = (name: string): Channel => channel(`${prefix}${name}`)
 
 /** All channels. Their names start with `klamm:client:`. */

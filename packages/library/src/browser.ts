@@ -200,7 +200,7 @@ async function* eventsAt(
       throw error
     }
     const [reader, decoder] = [body.getReader(), new TextDecoder()]
-    for (let rest = ''; ; ) {
+    for (let rest = ''; ;) {
       const chunk = await heard(reader.read())
       if (chunk === undefined || chunk.done) return
       const blocks = (rest + decoder.decode(chunk.value, { stream: true })).split('\n\n')

@@ -40,7 +40,7 @@ test('returns whole frames in order, however the stream is split', () => {
     const stream = Buffer.concat(sent.map(framed))
     const reader = new FrameReader()
     const received: Uint8Array[] = []
-    for (let at = 0; at < stream.byteLength; ) {
+    for (let at = 0; at < stream.byteLength;) {
       const chunk = new Uint8Array(stream.subarray(at, at + 1 + random.below(pieces)))
       at += chunk.byteLength
       reader.push(chunk)
@@ -58,7 +58,7 @@ test('returns the same frames if the bytes are read directly into room()', () =>
     const stream = Buffer.concat(sent.map(n => framed(random.bytes(n))))
     const reader = new FrameReader()
     const received: Uint8Array[] = []
-    for (let at = 0; at < stream.byteLength; ) {
+    for (let at = 0; at < stream.byteLength;) {
       const room = reader.room()
       const filled = Math.min(1 + random.below(pieces), room.length, stream.byteLength - at)
       room.set(stream.subarray(at, at + filled))

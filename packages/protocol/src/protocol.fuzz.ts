@@ -67,7 +67,7 @@ function fuzzData(random: Random, counts: FuzzCounts, frame: Uint8Array): void {
 function readFrames(random: Random, bytes: Uint8Array): number {
   const reader = new FrameReader({ maxFrameBytes: 1000 })
   let total = 0
-  for (let at = 0; at < bytes.byteLength; ) {
+  for (let at = 0; at < bytes.byteLength;) {
     const piece = bytes.slice(at, at + 1 + random.below(50))
     at += piece.byteLength
     reader.push(piece)

@@ -1,6 +1,6 @@
 // Round-trip properties of `Writer` and `Reader`: any sequence of values is read back unchanged.
 
-import fastCheck from 'fast-check'
+import * as fastCheck from 'fast-check'
 import { expect, test } from 'vitest'
 import { DecodeError } from './decode-error.ts'
 import { minBytesByReference } from './limits.ts'
@@ -62,7 +62,7 @@ const step: fastCheck.Arbitrary<Step> = fastCheck.oneof(
 /** The seed is fixed so that a failure is reproducible. */
 const parameters = { seed: 1, numRuns: 300 }
 
-test('any sequence of values round-trips, and byteLength matches the output', () => {
+test('any sequence of values round-trips, and byteLength matches the output', async () => {
   const property = fastCheck.property(fastCheck.array(step, { maxLength: 40 }), steps => {
     const writer = new Writer(1)
     for (const { write } of steps) write(writer)
@@ -73,10 +73,10 @@ test('any sequence of values round-trips, and byteLength matches the output', ()
     for (const { read, value } of steps) expect(read(reader)).toEqual(value)
     expect(reader.remaining).toBe(0)
   })
-  fastCheck.assert(property, parameters)
+  await fastCheck.assert(property, parameters)
 })
 
-test('arbitrary bytes yield a DecodeError or a uvarint that re-encodes to no more bytes', () => {
+test('arbitrary bytes yield a DecodeError or a uvarint that re-encodes to no more bytes', async () => {
   const property = fastCheck.property(fastCheck.uint8Array({ maxLength: 7 }), bytes => {
     const reader = new Reader(bytes)
     let value: number
@@ -91,5 +91,5 @@ test('arbitrary bytes yield a DecodeError or a uvarint that re-encodes to no mor
     expect(writer.byteLength).toBeLessThanOrEqual(reader.offset)
     expect(new Reader(Buffer.concat(writer.finish())).uvarint()).toBe(value)
   })
-  fastCheck.assert(property, { ...parameters, numRuns: 3_000 })
+  await fastCheck.assert(property, { ...parameters, numRuns: 3_000 })
 })

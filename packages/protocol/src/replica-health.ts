@@ -12,11 +12,7 @@ export const replicaConfigs = {
 } as const
 
 export type PartitionProblem =
-  | 'offline'
-  | 'underMinIsr'
-  | 'lost'
-  | 'underReplicated'
-  | 'fewReplicas'
+  'offline' | 'underMinIsr' | 'lost' | 'underReplicated' | 'fewReplicas'
 
 export interface PartitionReplicas {
   readonly partition: number

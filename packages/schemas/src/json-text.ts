@@ -10,18 +10,10 @@ const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 /** Like `JSON.parse`, but an integer of up to 40 digits that a number would round is a `bigint`. */
 export function parseJson(text: string, maxDepth: number): unknown {
   if (depthOf(text) > maxDepth) throw new SyntaxError(`nested more than ${maxDepth} levels deep`)
-  const value: unknown = JSON.parse(text)
-  if (!/\d{16}/.test(text)) return value
-  // Node 20 does not show a reviver the source text, so each number is replaced by its index.
-  const numbers: string[] = []
-  const indexed = text.replace(stringsAndNumbers, token =>
-    token.startsWith('"') ? token : String(numbers.push(token) - 1),
+  if (!/\d{16}/.test(text)) return JSON.parse(text)
+  return JSON.parse(text, (_, each: unknown, { source = '' }: { source?: string } = {}) =>
+    /^-?\d{16,40}$/.test(source) ? exactInteger(BigInt(source)) : each,
   )
-  return JSON.parse(indexed, (_, each: unknown) => {
-    if (typeof each !== 'number') return each
-    const token = numbers[each] ?? ''
-    return /^-?\d{16,40}$/.test(token) ? exactInteger(BigInt(token)) : Number(token)
-  })
 }
 
 /** The reason of an error of `parseJson`, without the text that `JSON.parse` quotes. */

@@ -1,6 +1,6 @@
 // The JSON that tools show: what it looks like, that it gives the same bytes back, and its errors.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { avro } from './avro/format.ts'
 import { json } from './json/format.ts'
@@ -71,7 +71,7 @@ test.each<[unknown, unknown, string]>([
   expect(() => codec.encode(codec.example())).not.toThrow()
 })
 
-test('every value of every unit of time gives the same bytes', () => {
+test('every value of every unit of time gives the same bytes', async () => {
   const names = ['time-micros', 'timestamp-millis', 'timestamp-micros', 'local-timestamp-nanos']
   const long = fc.tuple(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), fc.bigInt(0n, 63n))
   for (const name of names) {
@@ -81,7 +81,7 @@ test('every value of every unit of time gives the same bytes', () => {
       const bytes = plain.encode(value >> shift)
       expect(text.encode(text.decode(bytes, 100))).toEqual(bytes)
     })
-    fc.assert(roundTrip, { seed: 1 })
+    await fc.assert(roundTrip, { seed: 1 })
   }
 })
 

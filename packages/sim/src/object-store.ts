@@ -134,7 +134,7 @@ export class SimObjectStore {
   async *#list(caller: Caller, folder: string, signal: AbortSignal): AsyncGenerator<string[]> {
     // The order is arbitrary but fixed, and a page continues after the last name, as in S3.
     const salt = this.#random.u32()
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const rest = await this.#call(caller, 'list', signal, () =>
         [...this.#namesIn(folder)]
           .map(name => `${rankOf(name, salt)}${name}`)

@@ -4,7 +4,7 @@
 import { createHash, createHmac } from 'node:crypto'
 import { type SignedRequest, signConnect, verifyRequest } from '@klamm/node/iam'
 import { SignatureV4 } from '@smithy/signature-v4'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, expect, test } from 'vitest'
 import { credentials, guardAws, region } from './guard.ts'
 

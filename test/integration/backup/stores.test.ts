@@ -2,7 +2,6 @@
 // results of the simulation hold for the real stores. Then a cluster on that server.
 
 import { randomBytes } from 'node:crypto'
-import { setMaxListeners } from 'node:events'
 import { readdirSync } from 'node:fs'
 import type { ObjectStore } from '@klamm/base/env'
 import { temporaryDirectory } from '@klamm/base/fixture'
@@ -229,8 +228,6 @@ describe.skipIf(!hasS3Server)('S3', () => {
 
 test('many calls can share a signal without a warning about its listeners', async () => {
   const shared = new AbortController().signal
-  // The default of Node 20.
-  setMaxListeners(10, shared)
   const warnings: string[] = []
   const onWarning = ({ name }: Error): void => void warnings.push(name)
   process.on('warning', onWarning)

@@ -118,7 +118,6 @@ test('with only queues, the first screen is about them, and fits a phone', async
   await page.getByText('4 queues need attention.').waitFor()
   await expect.poll(() => legendOf('Backlog'), patient).toContain('hung 248')
   await expect
-    // biome-ignore lint/performance/useDomNodeTextContent: only the visible text counts
     .poll(() => page.locator('body').innerText(), patient)
     .not.toMatch(/healthy|topic|partition|broker|replica|consumer|offset/i)
   const dead = await page.getByRole('columnheader', { name: 'Dead' }).boundingBox()

@@ -41,7 +41,7 @@ export async function commandOf(file: string): Promise<string[]> {
     path,
   ]
   if (!file.startsWith('nest-')) return node
-  const nest = ['common', 'core', 'microservices'].map(name => `@nestjs/${name}@12.6.3`)
+  const nest = ['common', 'core', 'microservices'].map(name => `@nestjs/${name}@12.9.0`)
   const npm = ['npm', 'install', ...nest, 'kafkajs@2.2.4', '--prefix']
   return ['env', `NEST_HOME=${await installed('nest', to => [...npm, to])}`, ...node]
 }

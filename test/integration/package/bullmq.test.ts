@@ -27,7 +27,7 @@ async function applicationWith(version: string): Promise<string> {
 
 test.each([
   { version: '6.2.0', format: 'c', node: oldestNode },
-  { version: '6.9.0', format: 'm', node: process.versions.node },
+  { version: '6.9.14', format: 'm', node: process.versions.node },
 ])(
   'a typed program with BullMQ $version on Node $node runs a sandboxed processor',
   async ({ version, format, node }) => {
@@ -45,7 +45,7 @@ test.each([
 
 /** The package `plugin` has BullMQ 6.2 of its own, and `old` has BullMQ 5. */
 async function applicationWithCopies(): Promise<string> {
-  const directory = await applicationWith('6.9.0')
+  const directory = await applicationWith('6.9.14')
   for (const [name, version] of Object.entries({ plugin: '6.2.0', old: '5.58.0' })) {
     const modules = join(directory, 'node_modules', name, 'node_modules')
     mkdirSync(modules, { recursive: true })
@@ -91,7 +91,7 @@ test('if the preload cannot start a broker, calls and workers report why', async
       console.log(errors.map(({ message }) => message.includes('KLAMM_BROKER_DATA')).join())
     })`
   const args = ['NODE_ENV=production', process.execPath, '-r', preload, '-e', program]
-  const outcome = await run(await applicationWith('6.9.0'), 'env', ...args)
+  const outcome = await run(await applicationWith('6.9.14'), 'env', ...args)
   expect(outcome).toEqual({ status: 0, stdout: 'true,true\n', stderr: '' })
 })
 

@@ -10,7 +10,7 @@ import { Kafka } from '@klamm/client'
 import { beforeAll, expect, test } from 'vitest'
 import { eventually } from '../eventually.ts'
 import { buildTimeoutMs, installedApplication } from './installed.ts'
-import { applicationDirectory, hasOtherNodes, newestNode, nodeOf, oldestNode } from './workplace.ts'
+import { applicationDirectory } from './workplace.ts'
 
 /** For all threads together, and one GB in each direction. */
 const maxCollections = { producing: 30, consuming: 15 }
@@ -48,38 +48,36 @@ async function consume(kafka: Kafka): Promise<number> {
 
 beforeAll(async () => void (await installedApplication()), buildTimeoutMs)
 
-test.each(hasOtherNodes ? [oldestNode, newestNode] : [process.versions.node])(
-  'on Node %s a GB through brokers in threads causes few full collections',
-  { timeout: 600_000 },
-  async version => {
-    const [cwd, node] = await Promise.all([applicationDirectory(), nodeOf(version)])
-    // V8 drops what a full pipe does not take.
-    const output = openSync(join(cwd, 'trace'), 'a')
-    const child = spawn(node, ['--trace-gc', 'threads.mjs'], { cwd, stdio: ['pipe', output, 2] })
-    closeSync(output)
-    const exited = once(child, 'exit')
-    const trace = (): string => readFileSync(join(cwd, 'trace'), 'utf8')
-    // Those with `(reduce)` shrink the heap of a thread that has become idle, whatever the bytes.
-    const countSoFar = (): number => trace().match(/Mark-Compact \d/g)?.length ?? 0
-    const brokers = await eventually(async () => /ready (\S+)\n/.exec(trace())?.[1], 'the brokers')
-    const kafka = new Kafka({ brokers: brokers.split(','), logger: 'silent' })
-    {
-      await using admin = kafka.admin()
-      const shape = { numPartitions: partitions.length, replicationFactor: 3 }
-      await admin.createTopics({ topics: [{ topic, ...shape }] })
-    }
+test('a GB through brokers in threads causes few full collections', {
+  timeout: 600_000,
+}, async () => {
+  const [cwd, node] = [await applicationDirectory(), process.execPath]
+  // V8 drops what a full pipe does not take.
+  const output = openSync(join(cwd, 'trace'), 'a')
+  const child = spawn(node, ['--trace-gc', 'threads.mjs'], { cwd, stdio: ['pipe', output, 2] })
+  closeSync(output)
+  const exited = once(child, 'exit')
+  const trace = (): string => readFileSync(join(cwd, 'trace'), 'utf8')
+  // Those with `(reduce)` shrink the heap of a thread that has become idle, whatever the bytes.
+  const countSoFar = (): number => trace().match(/Mark-Compact \d/g)?.length ?? 0
+  const brokers = await eventually(async () => /ready (\S+)\n/.exec(trace())?.[1], 'the brokers')
+  const kafka = new Kafka({ brokers: brokers.split(','), logger: 'silent' })
+  {
+    await using admin = kafka.admin()
+    const shape = { numPartitions: partitions.length, replicationFactor: 3 }
+    await admin.createTopics({ topics: [{ topic, ...shape }] })
+  }
 
-    const atStart = countSoFar()
-    await produce(kafka)
-    const producing = countSoFar() - atStart
-    expect(await consume(kafka)).toBe(recordCount)
-    const consuming = countSoFar() - atStart - producing
-    child.stdin?.end()
-    await exited
+  const atStart = countSoFar()
+  await produce(kafka)
+  const producing = countSoFar() - atStart
+  expect(await consume(kafka)).toBe(recordCount)
+  const consuming = countSoFar() - atStart - producing
+  child.stdin?.end()
+  await exited
 
-    console.log(`full collections on Node ${version}:`, { producing, consuming })
-    expect(trace(), 'the trace must have the expected form').toMatch(/ ms: Scavenge \d/)
-    expect.soft(producing).toBeLessThanOrEqual(maxCollections.producing)
-    expect.soft(consuming).toBeLessThanOrEqual(maxCollections.consuming)
-  },
-)
+  console.log('full collections:', { producing, consuming })
+  expect(trace(), 'the trace must have the expected form').toMatch(/ ms: Scavenge \d/)
+  expect.soft(producing).toBeLessThanOrEqual(maxCollections.producing)
+  expect.soft(consuming).toBeLessThanOrEqual(maxCollections.consuming)
+})

@@ -27,7 +27,7 @@ export async function builtPackages(): Promise<Release> {
  */
 export async function installedApplication(): Promise<string> {
   const { klamm } = await builtPackages()
-  const packages = [klamm, '@types/node@20.19.43', '@opentelemetry/api@1.10.0']
+  const packages = [klamm, '@types/node@26.6.13', '@opentelemetry/api@1.10.0']
   return await cachedDirectory('application', packages.join(), directory =>
     npmInstall(directory, packages),
   )

@@ -7,19 +7,9 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { buildUi } from '../../../packages/console/src/server/ui-build.ts'
 import { readFile } from '../../../scripts/repository.ts'
 import { buildTimeoutMs, installedApplication, installedCommand } from './installed.ts'
-import {
-  applicationDirectory,
-  hasOtherNodes,
-  newestNode,
-  nodeOf,
-  oldestNode,
-  run,
-} from './workplace.ts'
+import { applicationDirectory, hasOtherNodes, nodeOf, oldestNode, run } from './workplace.ts'
 
-const versions = [
-  process.versions.node,
-  ...(hasOtherNodes ? [oldestNode, '22.24.0', newestNode] : []),
-]
+const versions = [process.versions.node, ...(hasOtherNodes ? [oldestNode] : [])]
 
 beforeAll(async () => void (await installedApplication()), buildTimeoutMs)
 
@@ -68,14 +58,14 @@ test.each(versions)(
   },
 )
 
-test.each(['18.20.8', '20.18.3', '21.7.3'])(
+test.each(['18.20.8', '20.19.0', '25.9.0'])(
   'prints a one-sentence error on the unsupported Node %s',
   async version => {
     const directory = await applicationDirectory()
     const pretend = `Object.defineProperty(process.versions, 'node', { value: '${version}' })`
     writeFileSync(join(directory, 'old.cjs'), pretend)
     const old = (...args: string[]) => run(directory, process.execPath, '-r', './old.cjs', ...args)
-    const sentence = `Klamm needs Node.js 20.19, 22.11 or newer, but this is Node.js ${version}.\n`
+    const sentence = `Klamm needs Node.js 26 or newer, but this is Node.js ${version}.\n`
     expect(await old(await installedCommand())).toEqual({ status: 1, stdout: '', stderr: sentence })
     const library = `try { require('klamm') } catch (error) { console.log(error.stack) }`
     expect((await old('-e', library)).stdout).toBe(sentence)

@@ -12,7 +12,7 @@ import { applicationDirectory } from './workplace.ts'
 test.each(['cluster', 'fork'])(
   'in %s mode no job is lost during a reload, a kill and a stop',
   async mode => {
-    const command = join(await tool('pm2', '7.0.4'), 'bin', 'pm2')
+    const command = join(await tool('pm2', '7.1.5'), 'bin', 'pm2')
     const cwd = await applicationDirectory()
     // Not in `cwd`, whose path is too long for PM2's sockets.
     const home = temporaryDirectory()

@@ -51,7 +51,7 @@ const inputTyped = `import type { Queue } from 'klamm'
 export const asInput = (queue: Queue<{ n?: 1 }, 1, { n: 1 }>): Queue<{ n?: 1 }, 1> => queue
 `
 
-test('TypeScript 5 checks all declarations, and compiles a service for Node 20', async () => {
+test('TypeScript 5 checks all declarations, and compiles a service', async () => {
   const directory = await applicationDirectory()
   const tsc = join(await tool('typescript', '5.9.3'), 'bin', 'tsc')
   // The declarations of `klamm/bullmq` need BullMQ; see bullmq.test.ts.
@@ -106,7 +106,7 @@ test('publint and attw find no problem', async () => {
   }
 })
 
-test('Jest on Node 20 runs a cluster test and the example without a custom environment', async () => {
+test('Jest runs a cluster test and the example without a custom environment', async () => {
   const directory = await applicationDirectory()
   const jest = join(await tool('jest', '30.5.2'), 'bin', 'jest.js')
   const example = join(repositoryRoot, 'examples', 'tests', 'jest', 'orders.test.js')
@@ -172,7 +172,7 @@ test('runs in a service of a pnpm monorepo after pnpm deploy --prod', async () =
   expect(await run(deployed, node, 'service.cjs')).toEqual(printed('before,after\n'))
 })
 
-test('@klamm/client installs without LMDB, and produces to a cluster on Node 20', async () => {
+test('@klamm/client installs without LMDB, and produces to a cluster', async () => {
   const [directory, application] = [temporaryDirectory(), await applicationDirectory()]
   await npmInstall(directory, [(await builtPackages()).client])
   const absent = klamm.dependencies.filter(name => !client.dependencies.includes(name))

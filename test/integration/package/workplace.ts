@@ -28,8 +28,7 @@ export async function nodeOf(version: string): Promise<string> {
   return join(await tool(`node-linux-${process.arch}`, version), 'bin', 'node')
 }
 
-export const oldestNode = '20.19.0'
-export const newestNode = '26.15.1'
+export const oldestNode = '26.0.0'
 
 export interface Outcome {
   readonly status: number | string

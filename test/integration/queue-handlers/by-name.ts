@@ -48,7 +48,7 @@ export default async function handle(job: Job<number>, { signal }: JobContext): 
     await sleep(3_600_000, undefined, { signal })
   }
   // Blocks the thread's event loop for `data` ms.
-  for (const endMs = performance.now() + job.data; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + job.data; performance.now() < endMs;) {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10)
   }
   return { threadId, attemptsMade: job.attemptsMade }

@@ -86,7 +86,7 @@ test.each([
   ['no listener', '', 143],
   ['a listener', `process.once('SIGTERM', () => { process.exitCode = 3 })`, 3],
 ])('with %s, a job with a child process of execa outlasts SIGTERM', async (_name, setUp, code) => {
-  const program = `import { execa } from '${await tool('execa', '9.6.0')}/index.js'
+  const program = `import { execa } from '${await tool('execa', '10.2.1')}/index.js'
     ${setUp}
     await mail.add('send')
     await mail.worker({ async send() {

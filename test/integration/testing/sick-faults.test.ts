@@ -65,7 +65,7 @@ test.each(['worker', 'process'] as const)(
     const limit = await cluster.faults.limitCpu({ share: 0.1 })
     // Of any second, nine tenths pass in blocks of 90 ms.
     let blockedMs = 0
-    for (const endMs = performance.now() + 1_000; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + 1_000; performance.now() < endMs;) {
       const ms = await send()
       if (ms > 45) blockedMs += ms
     }

@@ -65,7 +65,7 @@ export class Worker {
   }
 
   async #waitForJob(dueAt: number): Promise<void> {
-    for (let untilMs = dueAt || this.#app.now + 5_000; untilMs > this.#app.now; ) {
+    for (let untilMs = dueAt || this.#app.now + 5_000; untilMs > this.#app.now;) {
       const found = await tolerating(this.backend.waitForJob((untilMs - this.#app.now) / 1_000))
       untilMs = Math.min(found?.score ?? 0, untilMs)
       if (found === undefined) await this.#sleep(100)
@@ -97,7 +97,7 @@ export class Worker {
   async #work(first: JobJson, token: string, firstSentMs: number): Promise<void> {
     this.#running += 1
     let sentMs = firstSentMs
-    for (let json: JobJson | undefined = first; json && this.#isOpen; ) {
+    for (let json: JobJson | undefined = first; json && this.#isOpen;) {
       const held = this.#received(json, token, sentMs)
       this.#renewed.add(held)
       const call = await this.#process(held)

@@ -255,7 +255,7 @@ class Deploys {
     await this.#use(survivor, true)
     for (const each of this.#running) if (each.build !== build) await this.#stop(each)
     // A new leader, as after the election of preferred leaders, starts the builds' sessions again.
-    for (let epoch = -1; epoch !== site.leaderEpoch; ) {
+    for (let epoch = -1; epoch !== site.leaderEpoch;) {
       epoch = site.leaderEpoch
       await site.sleep(sessionMs + heartbeatMs + 2_000)
     }

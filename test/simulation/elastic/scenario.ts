@@ -198,7 +198,7 @@ function changesOf(random: Random, durationMs: number, isReckless: boolean): Cha
   const kinds = ['add' as const, 'add' as const, ...changeKinds.filter(() => random.chance(0.7))]
   const meanMs = random.pick(isReckless ? [100, 300, 1_000] : [700, 2_000, 5_000])
   const changes: Change[] = []
-  for (let atMs = 0; changes.length < 60; ) {
+  for (let atMs = 0; changes.length < 60;) {
     atMs += -Math.log(1 - random.float()) * meanMs
     if (atMs >= durationMs) break
     changes.push({ atMs, kind: random.pick(kinds), pick: random.float() })

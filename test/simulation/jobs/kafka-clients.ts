@@ -63,7 +63,7 @@ export async function simulateKafkaWorkers(seed: number): Promise<void> {
 
 async function work(site: StoreCluster, workerVersion: number, jobs: ReadonlyMap<string, Planned>) {
   const member = new KafkaMember(site, 'q', `worker-job-version-${workerVersion}`)
-  for (const verdicts: Verdict[] = []; ; ) {
+  for (const verdicts: Verdict[] = []; ;) {
     for (const delivery of await member.poll(verdicts.splice(0))) {
       const job = jobs.get(delivery.id)!
       job.starts.push({ atMs: site.wallMs, workerVersion })
@@ -114,7 +114,7 @@ async function readAll(site: StoreCluster, version: number, random: Random): Pro
   const connection = await connect(site, 'q')
   const { topicId, highWatermark } = site.leader()!
   const seen: string[] = []
-  for (let position = 0; position < highWatermark; ) {
+  for (let position = 0; position < highWatermark;) {
     const fetchOffset = position
     const partitionMaxBytes = position === 0 ? 5_000 : random.pick([1, 1_000, 5_000])
     const wanted = {

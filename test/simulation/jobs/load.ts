@@ -152,7 +152,7 @@ export class Load {
     model.versions.set(client.name, version ?? 0)
     let jobs: ClaimedJob[] = []
     let outcomes: JobOutcome[] = []
-    for (let isUnsure = false; ; ) {
+    for (let isUnsure = false; ;) {
       const isUnlucky = !this.#isCalm && random.chance(this.#scenario.mishapProbability)
       const mishap = isUnlucky && random.pick(['dies', 'leaves', 'hangs', 'loses', 'loses'])
       if (mishap === 'dies') return

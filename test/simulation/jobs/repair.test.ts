@@ -73,7 +73,7 @@ test.each([
   expect(items.length).toBeLessThan(ids.length)
 
   const ran: ClaimedJob[] = []
-  for (let jobs: readonly ClaimedJob[] = []; ran.length === 0 || jobs.length > 0; ) {
+  for (let jobs: readonly ClaimedJob[] = []; ran.length === 0 || jobs.length > 0;) {
     const outcomes = jobs.map(({ claim }) => ({ claim, is: 'completed' }) as const)
     jobs = (await site.claim('v', { outcomes, capacity: 1 }, 'r')).jobs
     ran.push(...jobs)

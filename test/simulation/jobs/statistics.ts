@@ -52,7 +52,7 @@ async function runJobs(world: Simulation, durationMs: number): Promise<JobDetail
   worker.on('error', () => {})
   const ids: string[] = []
   const adds: Promise<unknown>[] = []
-  for (const endMs = clock.monotonicMs() + durationMs; clock.monotonicMs() < endMs; ) {
+  for (const endMs = clock.monotonicMs() + durationMs; clock.monotonicMs() < endMs;) {
     const jobId = `id${ids.length}`
     const name = random.chance(0.4) ? jobId : random.pick(['send', 'bounce', 'zoë'])
     const failures = random.pick([0, 0, 1, 2])

@@ -80,7 +80,7 @@ export class StoreClient {
     const body = { session: this.name, sequence, operations }
     this.#store.hasBytes ||= data.length > 0
     this.#store.requests.set(mark, request)
-    for (let left = copies; left > 0; ) {
+    for (let left = copies; left > 0;) {
       const results = await this.#send<unknown[]>(AlterJobs, body, data)
       if (results === undefined) continue
       left -= 1

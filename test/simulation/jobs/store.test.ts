@@ -33,7 +33,7 @@ function valuesIn(site: StoreCluster, topic: string): string[] {
 /** Completes jobs until none is left, and returns their ids. */
 async function work(site: StoreCluster, topic = 'q', capacity = 500): Promise<string[]> {
   const ids: string[] = []
-  for (let outcomes: JobOutcome[] = []; ; ) {
+  for (let outcomes: JobOutcome[] = []; ;) {
     const { jobs } = await site.claim('w', { outcomes, capacity }, topic)
     if (jobs.length === 0) return ids
     ids.push(...idsOf(jobs))

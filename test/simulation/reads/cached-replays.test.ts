@@ -38,7 +38,7 @@ async function filled(reads: Reads) {
   /** Reads 100 batches, 20 at a time. Resolves to the most misses in a row. */
   const replay = async (first: number, lagMs = 0): Promise<number> => {
     let [readBytes, misses, mostMisses] = [0, 0, 0]
-    for (let fromOffset = first, endOffset = first + 100; fromOffset < endOffset; ) {
+    for (let fromOffset = first, endOffset = first + 100; fromOffset < endOffset;) {
       const { promise, resolve } = Promise.withResolvers<void>()
       const request = { fromOffset, endOffset, maxBytes: 20 * batchBytes, atLeastOne: true }
       const { nextOffset, sizeBytes } = log.readCached(request, new BufferOwner(), resolve)

@@ -93,7 +93,7 @@ class Run {
 
   async read(id: string): Promise<void> {
     const random = this.#random
-    for (let offset = 0; !this.isOver; ) {
+    for (let offset = 0; !this.isOver;) {
       const log = this.#store.log(id)
       if (offset < log.logStartOffset || offset >= log.logEndOffset) offset = log.logStartOffset
       const maxBytes = random.pick([0, 1_000, 20_000])

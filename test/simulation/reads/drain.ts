@@ -103,7 +103,7 @@ export async function drain(link: Link, backlog: Backlog, settings: Settings): P
     demand('STO-15', holds, () => `${what}, with ${JSON.stringify(settings)}`)
   const fetches: Fetched[] = []
   let session = { sessionId: 0, sessionEpoch: settings.wantsSession ? 0 : -1 }
-  for (let asked = logs, hasMore = true; hasMore; ) {
+  for (let asked = logs, hasMore = true; hasMore;) {
     const startMs = link.nowMs()
     const response = await link.fetch(version, requestOf(backlog, settings, session, asked))
     const elapsedMs = link.nowMs() - startMs

@@ -44,7 +44,7 @@ async function workOn(
 
 /** A loop has no retries, so its program starts it again after an error. */
 async function looping(site: Site, loop: () => Promise<void>): Promise<void> {
-  for (let isDone = false; !isDone && !site.signal.aborted; ) {
+  for (let isDone = false; !isDone && !site.signal.aborted;) {
     isDone = await loop().then(
       () => true,
       error => !(error instanceof DatabaseAway),

@@ -25,7 +25,7 @@ export function stalledLinks(
 ): ClientFault[] {
   const faults: ClientFault[] = []
   for (const client of producers) {
-    for (let atMs = 500 + random.below(maxPauseMs); atMs < endMs; ) {
+    for (let atMs = 500 + random.below(maxPauseMs); atMs < endMs;) {
       const durationMs = stalledDeliveryTimeoutMs + random.below(maxExcessMs)
       for (const broker of brokerIds)
         faults.push({ atMs, kind: 'clog', client, broker, durationMs })

@@ -1,5 +1,5 @@
 // An ordinary program that runs a cluster with `startCluster`, and sets no flag of V8. It is plain
-// JavaScript, because it also runs on Node 20.
+// JavaScript, because the last release is also measured on older Node versions.
 // Arguments: the package's directory, the spec as JSON, and the MB of live objects to keep.
 
 const { getHeapStatistics } = require('node:v8')

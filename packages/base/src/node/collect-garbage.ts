@@ -4,7 +4,6 @@
 import { Buffer } from 'node:buffer'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { MessageChannel } from 'node:worker_threads'
 import { isBun } from './is-bun.ts'
 import { setImmediate, setTimeout, type Timeout } from './real-time.ts'
 
@@ -49,12 +48,8 @@ export function startCollection(): void {
   // heap's limit, V8 would collect in one pause.
   const wantedBytes = minPressureBytes + 3 * (used_heap_size + external_memory)
   const bytes = Math.max(minPressureBytes, Math.min(wantedBytes, heap_size_limit / 4))
-  // Sending a buffer to a closed port frees it. Node 20 has no `ArrayBuffer.transfer`.
-  const { port1 } = new MessageChannel()
-  port1.close()
   try {
-    const { buffer } = Buffer.allocUnsafeSlow(Math.floor(bytes))
-    port1.postMessage(undefined, [buffer])
+    Buffer.allocUnsafeSlow(Math.floor(bytes)).buffer.transfer(0)
   } catch (error) {
     // The address space is limited.
     if (!(error instanceof RangeError)) throw error

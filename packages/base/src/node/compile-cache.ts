@@ -5,17 +5,10 @@
 // would execute that code. So Klamm uses a directory that the current user owns.
 
 import { lstatSync, mkdirSync } from 'node:fs'
-import NodeModule from 'node:module'
+import { enableCompileCache, getCompileCacheDir } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemCode } from './socket-errors.ts'
-
-/** Node 20 has no compile cache. */
-const node = NodeModule as {
-  enableCompileCache?(directory: string): unknown
-  getCompileCacheDir?(): string | undefined
-  flushCompileCache?(): void
-}
 
 /**
  * Enables the compile cache. Call this before loading any large module. NODE_COMPILE_CACHE
@@ -25,16 +18,12 @@ const node = NodeModule as {
 export function openCompileCache(): string | undefined {
   const directory = process.env.NODE_COMPILE_CACHE || ownDirectory()
   if (directory === undefined || process.env.NODE_DISABLE_COMPILE_CACHE) return undefined
-  // Without Node's compile cache, still return a directory for compiled-code.ts to use.
-  if (node.enableCompileCache === undefined) return join(directory, process.version)
-  node.enableCompileCache(directory)
-  return node.getCompileCacheDir?.()
+  enableCompileCache(directory)
+  return getCompileCacheDir()
 }
 
 /** Saves the cache now. Node otherwise does so at exit, which a killed process never reaches. */
-export function flushCompileCache(): void {
-  node.flushCompileCache?.()
-}
+export { flushCompileCache } from 'node:module'
 
 function ownDirectory(): string | undefined {
   const uid = process.getuid?.()

@@ -1,5 +1,5 @@
 // Settings that affect a whole process, so Klamm makes them only in its own processes, never in an
-// application's. The V8 flags here are for two problems of Node 24, and none of them is for speed.
+// application's. The one V8 flag here limits memory, and is not for speed.
 
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { freeBuffer } from '../buffers.ts'
@@ -15,11 +15,8 @@ import { freeBuffer } from '../buffers.ts'
  */
 const largestBlockBytes = 31 * 1024 * 1024
 
-/** Other versions do not need the flags, and would print errors for any that they lack. */
-const needsFlags = process.versions.v8.startsWith('13.')
-
-/** Whether this thread has changed V8's flags. */
-let hasSetFlags = false
+/** Whether this thread may change V8's flags. */
+let maySetFlags = false
 
 /**
  * Call this only after all modules have been loaded. Changing a V8 flag invalidates Node's caches
@@ -28,12 +25,8 @@ let hasSetFlags = false
  */
 export function configureOwnProcess(): void {
   freeBuffer(new ArrayBuffer(largestBlockBytes))
-  if (!needsFlags) return
-  hasSetFlags = true
-  // Work around a bug in V8 13. If one thread exits while another starts, V8 can free WebAssembly
-  // code twice, which aborts the process. If Node strips TypeScript types, every thread runs
-  // WebAssembly. That code is small enough to stay in memory, so never free the code.
-  setFlagsFromString('--no-wasm-code-gc')
+  // Another version would print an error if it lacked the flag.
+  maySetFlags = process.versions.v8.startsWith('14.')
 }
 
 /** Whether `limitYoungGeneration` has changed a flag. */
@@ -41,11 +34,11 @@ let isYoungFixed = false
 
 /**
  * Lets the young generation grow only while its two halves have less than `bytes` together. It
- * would otherwise reach 128 MiB under any steady load. Call it repeatedly: V8 takes a limit only at
+ * would otherwise reach 64 MiB under any steady load. Call it repeatedly: V8 takes a limit only at
  * its start. Does nothing before `configureOwnProcess`.
  */
 export function limitYoungGeneration(bytes: number): void {
-  if (!hasSetFlags) return
+  if (!maySetFlags) return
   const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')
   fixYoungGeneration((young?.space_size ?? 0) >= bytes)
 }
@@ -58,17 +51,11 @@ function fixYoungGeneration(isFixed: boolean): void {
 
 /** Runs `work` with V8's default flags, temporarily undoing this thread's changes. */
 export function withDefaultV8Flags(work: () => void): void {
-  if (!hasSetFlags) {
-    work()
-    return
-  }
   const wasYoungFixed = isYoungFixed
-  setFlagsFromString('--wasm-code-gc')
   fixYoungGeneration(false)
   try {
     work()
   } finally {
-    setFlagsFromString('--no-wasm-code-gc')
     fixYoungGeneration(wasYoungFixed)
   }
 }

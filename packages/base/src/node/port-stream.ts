@@ -190,7 +190,7 @@ export class PortStream implements ByteStream {
     return bytes
   }
 
-  #post(message: StreamMessage, transfer: readonly ArrayBuffer[] = []): void {
+  #post(message: StreamMessage, transfer: ArrayBuffer[] = []): void {
     const spares = this.#spares
     if (spares.length === 0) this.#port.postMessage(message, transfer)
     else {

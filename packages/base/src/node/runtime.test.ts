@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { checkNotWindows, checkRuntime } from './runtime.ts'
 
 test.each([
-  ['broker', { node: '20.19.0' }],
+  ['broker', { node: '26.0.0' }],
   ['broker', { bun: '1.4.4' }],
   ['broker', { bun: '1.4.10' }],
   ['secret', { bun: '1.10.0' }],

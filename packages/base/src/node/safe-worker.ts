@@ -83,7 +83,7 @@ export function closedWithThread(descriptor: number): Disposable | undefined {
 }
 
 /** For the thread of a `SafeWorker`, in place of `parentPort`. */
-export function postToParent(message: unknown, transfer?: readonly Transferable[]): void {
+export function postToParent(message: unknown, transfer: Transferable[] = []): void {
   parentPort?.postMessage(ownMessage(message), transfer)
 }
 

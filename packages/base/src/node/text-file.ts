@@ -38,7 +38,7 @@ function readStart(path: string, maxBytes: number): Buffer {
   try {
     descriptor = openSync(path, 'r')
     const chunks: Buffer[] = []
-    for (let left = maxBytes; left > 0; ) {
+    for (let left = maxBytes; left > 0;) {
       const chunk = Buffer.alloc(Math.min(left, 64 * 1024))
       const count = readSync(descriptor, chunk)
       if (count === 0) break

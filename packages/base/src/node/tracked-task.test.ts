@@ -2,10 +2,8 @@ import { expect, test } from 'vitest'
 import { execute } from '../testing/fixture.ts'
 import { trackedTask } from './tracked-task.ts'
 
-test.each([[[]], [['--no-async-context-frame']]])(
-  'isCurrent is true only within the task’s own async calls, with flags %j',
-  async flags => {
-    const program = `
+test('isCurrent is true only within the task’s own async calls', async () => {
+  const program = `
       import { executionAsyncResource } from 'node:async_hooks'
       import { setImmediate } from 'node:timers/promises'
       import { trackedTask } from ${JSON.stringify(new URL('./tracked-task.ts', import.meta.url))}
@@ -19,12 +17,11 @@ test.each([[[]], [['--no-async-context-frame']]])(
       const seen = [current(), ...(await Promise.all(running)), current()]
       // Promises are async resources only while promise hooks slow them down.
       console.log(JSON.stringify([seen, executionAsyncResource() instanceof Promise]))`
-    const args = [...flags, '--input-type=module', '--eval', program]
-    const { stdout } = await execute(process.execPath, args)
-    const outside = [false, false]
-    expect(JSON.parse(stdout)).toEqual([[outside, [true, false], [false, true], outside], false])
-  },
-)
+  const args = ['--input-type=module', '--eval', program]
+  const { stdout } = await execute(process.execPath, args)
+  const outside = [false, false]
+  expect(JSON.parse(stdout)).toEqual([[outside, [true, false], [false, true], outside], false])
+})
 
 test('tasks nest, and after enter() earlier promises no longer belong to the task', async () => {
   const [outer, inner] = [trackedTask(), trackedTask()]

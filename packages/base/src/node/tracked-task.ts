@@ -15,11 +15,8 @@ export interface TrackedTask {
    * Starts tracking the async function that calls `enter`: `isCurrent` is true from this call until
    * that function ends. Tracking starts afresh, so `isCurrent` becomes false in timer and promise
    * callbacks that were scheduled earlier. A call costs about as much as two awaits.
-   *
-   * Before Node.js 24, `callee` is required, and `enter` tracks the function that called `callee`.
-   * `callee` must still be on the call stack, because `enter` searches the stack for it.
    */
-  enter(callee?: () => unknown): void
+  enter(): void
   readonly isCurrent: boolean
   /**
    * True if the function that was passed to `run` is awaiting the current code, directly or
@@ -37,46 +34,42 @@ interface Mark {
   isLive: boolean
 }
 
-/**
- * An AsyncLocalStorage that lists the `TrackedTask`s inside which the current code is running. Each
- * task is represented by a `Mark` object. The value is a list because tasks can nest.
- */
-type Marks = AsyncLocalStorage<readonly Mark[]>
+/** The marks of the tasks inside which the current code is running. Tasks can nest. */
+const marks = new AsyncLocalStorage<readonly Mark[]>()
 
-/** Before Node.js 24, AsyncLocalStorage turns on hooks that slow every promise of the process. */
-const usesPromiseHooks = !isBun && '_enable' in AsyncLocalStorage.prototype
+/** How many stack frames we search to find out whether a task awaits the current code. */
+const maxFrames = 200
 
-let sharedMarks: Marks | undefined
+let lastTaskId = 0
 
 export function trackedTask(): TrackedTask {
-  if (usesPromiseHooks) return new TaskOnStack()
-  sharedMarks ??= new AsyncLocalStorage()
-  return new TaskInContext(sharedMarks)
+  return new Task()
 }
 
-class TaskInContext implements TrackedTask {
-  readonly #marks: Marks
-  readonly #onStack = new TaskOnStack()
+class Task implements TrackedTask {
+  /** That of the function which awaits the work, by which a stack trace shows it. */
+  readonly #name = `klammTask${++lastTaskId}$`
   #mark: Mark = { isLive: false }
 
-  constructor(marks: Marks) {
-    this.#marks = marks
-  }
-
   run<T>(work: () => Promise<T>): Promise<T> {
-    return this.#marks.run(this.#renewMark(), () => this.#onStack.run(work))
+    return marks.run(this.#renewMark(), this.#frameOf(work))
   }
 
   enter(): void {
-    this.#marks.enterWith(this.#renewMark())
+    marks.enterWith(this.#renewMark())
   }
 
   get isCurrent(): boolean {
-    return this.#mark.isLive && (this.#marks.getStore()?.includes(this.#mark) ?? false)
+    return this.#mark.isLive && (marks.getStore()?.includes(this.#mark) ?? false)
   }
 
   get isAwaiting(): boolean {
-    return this.#onStack.isAwaiting
+    const limit = Error.stackTraceLimit
+    // Unlike an assignment, this does not throw if `Error` is frozen.
+    Reflect.set(Error, 'stackTraceLimit', maxFrames)
+    const error = new Error()
+    Reflect.set(Error, 'stackTraceLimit', limit)
+    return `${error.stack}`.includes(this.#name)
   }
 
   end(): void {
@@ -86,89 +79,16 @@ class TaskInContext implements TrackedTask {
   #renewMark(): readonly Mark[] {
     this.end()
     this.#mark = { isLive: true }
-    return [...(this.#marks.getStore() ?? []).filter(({ isLive }) => isLive), this.#mark]
+    return [...(marks.getStore() ?? []).filter(({ isLive }) => isLive), this.#mark]
   }
-}
 
-/** How many stack frames we search to find out whether a task called the current code. */
-const maxFrames = 200
-
-let lastTaskId = 0
-
-/**
- * A `TrackedTask` that searches V8's async stack trace when `isCurrent` is read, and costs nothing
- * until then. It has two limitations:
- * - The trace follows awaits, but not timers or events.
- * - `enter` identifies a function by its source location. After one invocation of a function has
- *   called `enter`, `isCurrent` is true in all invocations of that function.
- */
-class TaskOnStack implements TrackedTask {
-  readonly #name = `klammTask${++lastTaskId}$`
-  /** The source location of the function that called `enter`. */
-  #entered: string | undefined
-
-  run<T>(work: () => Promise<T>): Promise<T> {
+  #frameOf<T>(work: () => Promise<T>): () => Promise<T> {
     // Bun's stack traces show the name that a function has in the source.
     if (isBun)
       return new Function('work', `return async function ${this.#name}() { return await work() }`)(
         work,
-      )()
+      )
     const frame = async (): Promise<T> => await work()
-    return Object.defineProperty(frame, 'name', { value: this.#name })()
-  }
-
-  enter(callee?: () => unknown): void {
-    if (callee !== undefined) this.#entered = callSites(1, callee).map(definitionOf)[0]
-  }
-
-  get isCurrent(): boolean {
-    if (this.isAwaiting) return true
-    const entered = this.#entered
-    return entered !== undefined && callSites(maxFrames).map(definitionOf).includes(entered)
-  }
-
-  get isAwaiting(): boolean {
-    return withStackSettings({ stackTraceLimit: maxFrames }, () =>
-      `${new Error().stack}`.includes(this.#name),
-    )
-  }
-
-  end(): void {
-    this.#entered = undefined
-  }
-}
-
-/** The call sites of the async stack trace, from the caller of `callee` outwards. */
-function callSites(stackTraceLimit: number, callee?: () => unknown): NodeJS.CallSite[] {
-  const prepareStackTrace = (_: Error, sites: NodeJS.CallSite[]): unknown => sites
-  return withStackSettings({ stackTraceLimit, prepareStackTrace }, () => {
-    const holder: { stack?: unknown } = {}
-    Error.captureStackTrace(holder, callee)
-    return Array.isArray(holder.stack) ? holder.stack : []
-  })
-}
-
-function definitionOf(site: NodeJS.CallSite): string {
-  return `${site.getFileName()}:${site.getEnclosingLineNumber()}:${site.getEnclosingColumnNumber()}`
-}
-
-/**
- * Sets properties of `Error` while `work` runs. Uses `Reflect` because, unlike an assignment, it
- * does not throw if `Error` is frozen.
- */
-function withStackSettings<T>(settings: Partial<ErrorConstructor>, work: () => T): T {
-  const saved = Object.keys(settings).map(
-    name => [name, Object.getOwnPropertyDescriptor(Error, name)] as const,
-  )
-  for (const [name, value] of Object.entries(settings)) {
-    Reflect.defineProperty(Error, name, { value, writable: true, configurable: true })
-  }
-  try {
-    return work()
-  } finally {
-    for (const [name, descriptor] of saved) {
-      if (descriptor === undefined) Reflect.deleteProperty(Error, name)
-      else Reflect.defineProperty(Error, name, descriptor)
-    }
+    return Object.defineProperty(frame, 'name', { value: this.#name })
   }
 }

@@ -36,7 +36,9 @@ export class WorkerThread implements AsyncDisposable {
     this.#pool ??= this.#open()
     const pool = await this.#pool
     try {
-      return await pool.run(task, { name, transferList, ...(signal && { signal }) })
+      // Piscina derives the list's type from the wrong overload of `postMessage`.
+      const options = { name, transferList: transferList as never, ...(signal && { signal }) }
+      return await pool.run(task, options)
     } catch (error) {
       throw this.#failures.get(pool) ?? error
     }

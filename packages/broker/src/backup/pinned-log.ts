@@ -100,7 +100,7 @@ export class PinnedLog implements LogPin {
   ): Promise<Batches> {
     const { log } = this.partition
     const all = { chunks: [] as Uint8Array[], infos: [] as BatchInfo[], nextOffset: offset }
-    for (let leftBytes = maxBytes, isDone = false; !isDone; ) {
+    for (let leftBytes = maxBytes, isDone = false; !isDone;) {
       const from = all.nextOffset
       const bytes = await log.loader.load(from, leftBytes, endOffset)
       this.check(offset)

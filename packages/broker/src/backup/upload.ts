@@ -129,7 +129,7 @@ async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
   let isFinal = task.mergeFrom !== undefined || work.sizeBytes >= extentBytes / 2
   // The next round could not go on from the middle of a compacted log.
   let mustFinish = !isRepaired || task.hasErased === true
-  for (let offset = work.from; offset < log.cut.endOffset; ) {
+  for (let offset = work.from; offset < log.cut.endOffset;) {
     if (isLate() && !mustFinish) throw new RoundFailed('the upload has not caught up yet')
     using owner = new BufferOwner()
     const batches = await log.read(offset, extentBytes, owner)
@@ -159,7 +159,7 @@ async function repair(work: Work, firstOffset: number, options: UploadOptions): 
     // The upload that follows replaces all extents from `work.from` on.
     if (from >= to || to > work.from) continue
     const extents: Extent[] = []
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       using owner = new BufferOwner()
       const batches = log.has(offset, to)
         ? await log.read(offset, options.extentBytes, owner, to)

@@ -143,7 +143,7 @@ test('removes records without a key, but retains markers and unreadable batches'
 seededTest('any log, compacted in any steps, gives the same last values', 30, random => {
   let log = randomLog(random)
   const expected = lastValues(log)
-  for (let from = 0; from < log.length; ) {
+  for (let from = 0; from < log.length;) {
     const to = Math.min(log.length, from + 1 + random.below(10))
     const outcomes = compacted(log.slice(0, to), { dirty: log.slice(from, to) })
     const cleaned = after(log.slice(0, to), outcomes)

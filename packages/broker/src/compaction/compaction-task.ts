@@ -190,7 +190,7 @@ export class CompactionTask implements AsyncDisposable {
         isSame() ? readPiece(partition, offset, endOffset, maxBytes, owner) : undefined,
       )
     const keys = new SharedArrayBuffer(KeyOffsets.bytesFor(recordCount))
-    for (let offset = dirtyOffset; offset < endOffset; ) {
+    for (let offset = dirtyOffset; offset < endOffset;) {
       const maxBytes = await log.loader.load(offset, pieceBytes, endOffset)
       using owner = new BufferOwner()
       const piece = read(offset, maxBytes, owner)
@@ -204,7 +204,7 @@ export class CompactionTask implements AsyncDisposable {
     const lastHeaders = await this.#runSteps(log.lastProducerHeaders(endOffset), isSame, signal)
     if (lastHeaders === undefined) return false
     const withBatches = new Set<number>()
-    for (let offset = log.logStartOffset; offset < endOffset; ) {
+    for (let offset = log.logStartOffset; offset < endOffset;) {
       const maxBytes = await log.loader.load(offset, pieceBytes, endOffset)
       using owner = new BufferOwner()
       const piece = read(offset, maxBytes, owner)

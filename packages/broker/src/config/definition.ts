@@ -2,15 +2,7 @@
 // this folder consist of such definitions.
 
 export type ConfigType =
-  | 'boolean'
-  | 'string'
-  | 'int'
-  | 'short'
-  | 'long'
-  | 'double'
-  | 'list'
-  | 'class'
-  | 'password'
+  'boolean' | 'string' | 'int' | 'short' | 'long' | 'double' | 'list' | 'class' | 'password'
 
 /**
  * How a broker config can be set at run time. A config without a mode can only be set at start.

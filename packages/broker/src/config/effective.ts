@@ -13,12 +13,7 @@ import {
 } from './definitions.ts'
 
 export type ConfigSource =
-  | 'dynamicTopic'
-  | 'dynamicBroker'
-  | 'dynamicDefaultBroker'
-  | 'staticBroker'
-  | 'default'
-  | 'group'
+  'dynamicTopic' | 'dynamicBroker' | 'dynamicDefaultBroker' | 'staticBroker' | 'default' | 'group'
 
 /** Where broker configs come from; the first layer that has a value wins. */
 export interface BrokerLayers {

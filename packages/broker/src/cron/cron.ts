@@ -70,7 +70,7 @@ function tickAfter(cron: Cron, ms: number): number | undefined {
 }
 
 function isTimeZone(timeZone: string): boolean {
-  // Reject UTC offsets such as +01:00, because they work only from Node 22 on.
+  // Reject UTC offsets such as +01:00, which a broker of the last release may not know.
   if (!/^[A-Za-z][\w/+-]{0,60}$/.test(timeZone)) return false
   try {
     LocalTimes.of(timeZone)

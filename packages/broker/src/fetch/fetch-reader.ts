@@ -51,7 +51,7 @@ export class FetchReader {
       const pass = new ReadPass(this.#options, this.#partitionReads, owner, this.#onLoad)
       const untilMs = clock.monotonicMs() + diskWaitMs
       let hasPaused = false
-      for (let step = this.#advance(pass, untilMs); step !== 'done'; ) {
+      for (let step = this.#advance(pass, untilMs); step !== 'done';) {
         hasPaused = true
         const { readBytes } = pass
         memory?.changed(readBytes)

@@ -102,7 +102,7 @@ export class TimestampLookup {
   async #firstRemote(timestamp: number): Promise<TimestampedOffset | undefined> {
     const { log, startOffset } = this.#partition
     const { remote } = this.#partition.hooks
-    for (let offset = startOffset; offset < log.logStartOffset; ) {
+    for (let offset = startOffset; offset < log.logStartOffset;) {
       const block = await remote?.blockByTime(timestamp, offset)
       if (block === undefined) break
       for (const batch of batchesOf(block, offset, block.to)) {
@@ -125,7 +125,7 @@ export class TimestampLookup {
     if (best !== undefined) return best
     // The record with that timestamp has been deleted, or its batch's header is wrong.
     best = local
-    for (let offset = startOffset; offset < log.logStartOffset; ) {
+    for (let offset = startOffset; offset < log.logStartOffset;) {
       const block = await remote.blockByTime(timestampOf(best), offset)
       if (block === undefined) break
       for (const batch of batchesOf(block, offset, block.to)) {
@@ -220,7 +220,7 @@ export class TimestampLookup {
    */
   async *#indexChunks(fromOffset: number): AsyncGenerator<BatchInfo[]> {
     const { log } = this.#partition
-    for (let offset = fromOffset; ; ) {
+    for (let offset = fromOffset; ;) {
       while (!this.#work.mayRunInline || !this.#mayReadIndex()) await this.#yield()
       this.#checkLeader()
       const batches: BatchInfo[] = []

@@ -108,7 +108,7 @@ export class ClusterLease implements ServingLease, AsyncDisposable {
     running.term = image.position.epoch
     lease.pursue({ kind: 'share', term: running.term })
     scope.spawn('watch of the lease', async signal => {
-      for (let wasValid = true; ; ) {
+      for (let wasValid = true; ;) {
         await this.#updated.wait(leaseMs / 4, signal)
         const { isValid } = lease
         if (wasValid && !isValid) {

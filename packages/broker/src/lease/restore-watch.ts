@@ -43,7 +43,7 @@ export class RestoreWatch {
   /** Runs until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     const { clock, leaseMs, image } = this.#options
-    for (let count = 0; ; ) {
+    for (let count = 0; ;) {
       const current = image()
       if (current !== undefined) {
         if (count++ % checks.perListing === 0) this.#settled = undefined

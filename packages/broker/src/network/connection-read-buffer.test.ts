@@ -25,7 +25,7 @@ class Socket implements ByteStream {
 
   receives(bytes: Uint8Array): this {
     const handlers = present(this.#handlers, 'the connection was accepted')
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const room = this.room ?? new Uint8Array(64 * 1024)
       const part = bytes.subarray(at, at + room.length)
       room.set(part)

@@ -3,7 +3,6 @@
 // when the shared request memory is insufficient for a large request, or while the connection
 // yields the event loop to other connections.
 
-import { setMaxListeners } from 'node:events'
 import { BufferOwner, type BufferPool, keep, release, retain } from '@klamm/base'
 import {
   type ByteStream,
@@ -252,8 +251,6 @@ export class Connection {
   /** Sends responses as soon as they are ready, for a client that has asked for that. */
   stopOrdering(): void {
     this.#responses.stopOrdering()
-    // Each waiting request and each share session listens to the signal.
-    setMaxListeners(0, this.#abort.signal)
   }
 
   /** Sends a frame that answers no request. Only between brokers. */

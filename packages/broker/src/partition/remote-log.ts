@@ -62,7 +62,7 @@ export function readRemote(
   const chunks: Uint8Array[] = []
   const batches: RemoteBatch[] = []
   let sizeBytes = 0
-  for (let offset = from, isFull = false; offset < to && !isFull; ) {
+  for (let offset = from, isFull = false; offset < to && !isFull;) {
     const block = remote.blockAt(offset)
     if (block === 'unreadable' && sizeBytes === 0) return block
     if (typeof block === 'string') break

@@ -70,8 +70,7 @@ export interface TaskFailure {
 }
 
 export type TaskOutcome<T extends RecordTask> =
-  | ({ readonly error: 'NONE' } & (T extends ValidateTask ? Validated : SearchResult))
-  | TaskFailure
+  ({ readonly error: 'NONE' } & (T extends ValidateTask ? Validated : SearchResult)) | TaskFailure
 
 export interface TaskResult<T extends RecordTask> {
   /**

@@ -95,7 +95,7 @@ export class LostRecords {
       }),
     )
     const batches: Batch[] = []
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       const bytes = aborts.pop() ?? emptyBatch(Math.min(maxOffsetDelta, to - offset - 1))
       patchBatchStart(bytes, offset, this.#leaderEpoch)
       const header = readBatchHeader(bytes)

@@ -114,7 +114,7 @@ export class RegroupTask implements AsyncDisposable {
     const { clock, store } = this.#options
     const { least, most } = pauseMsPerBatch
     const { writeCount } = store
-    for (let sleptMs = 0; ; ) {
+    for (let sleptMs = 0; ;) {
       const dueMs = Math.min(most * count, least * (count + store.writeCount - writeCount))
       if (dueMs - sleptMs < 1) return
       await clock.sleep(Math.ceil(dueMs - sleptMs), signal)

@@ -92,10 +92,7 @@ interface OpenMove extends Destination {
   readonly startedMs: number
   /** Whether the target topic rejected these jobs. If so, later jobs do not wait for them. */
   isRejected: boolean
-  /**
-   * Each write of due jobs to their target topic has its own `TaskScope`, and thus its own
-   * AbortSignal, because Node 20 warns about a signal with more than ten listeners.
-   */
+  /** That of this write of due jobs to their target topic. */
   readonly scope: TaskScope
 }
 

@@ -63,7 +63,7 @@ function deduplicatedKeysOf(batch: Uint8Array): Map<string, Uint8Array> {
     const header = readBatchHeader(batch)
     if (header.recordCount > batchLimits.records) return keys
     const cursor = openRecords(batch, header, batchLimits.decompressedBytes)
-    for (let headerCount = 0; cursor.next(); ) {
+    for (let headerCount = 0; cursor.next();) {
       headerCount += cursor.headerCount
       if (headerCount > maxBatchHeaders) break
       const { key } = cursor

@@ -221,7 +221,7 @@ export class TierReader {
   async *#batchesFrom(first: number): AsyncGenerator<readonly BatchInfo[]> {
     const { partition, pause } = this.#options
     const { log } = partition
-    for (let offset = first; ; ) {
+    for (let offset = first; ;) {
       this.#checkOpen()
       if (offset < log.logStartOffset) {
         const tree = await this.#treeUpTo(offset + 1)

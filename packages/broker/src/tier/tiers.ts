@@ -204,7 +204,7 @@ export class Tiers implements AsyncDisposable {
   ): Promise<number | undefined> {
     const { clock } = this.#context
     const { partition } = log
-    for (let from = tierEndOf(partition); limits !== undefined && log.isCurrent; ) {
+    for (let from = tierEndOf(partition); limits !== undefined && log.isCurrent;) {
       const start = Math.max(from, partition.log.logStartOffset)
       const { offset, hasMore } = retainedFrom(partition, start, limits, clock.wallMs())
       if (!hasMore) return offset > tierEndOf(partition) ? offset : undefined

@@ -26,7 +26,7 @@ export function payloads({ recordBytes, payload }: LoadSettings): (sequence: num
   const count = Math.ceil(poolBytes / recordBytes)
   const pool = Buffer.alloc(count * recordBytes)
   const names = fields.map(field => Buffer.from(`","${field}":"`))
-  for (let at = 0; at < pool.length; ) {
+  for (let at = 0; at < pool.length;) {
     for (const byte of random.pick(names)) pool[at++] = byte
     // Write six random lower-case letters as the field's value.
     for (let bits = random.u32(), i = 0; i < 6; i++, bits >>>= 5) pool[at++] = 97 + (bits % 26)

@@ -69,7 +69,7 @@ export async function runInThreads(
     const task: ThreadTask = { connection, settings, port }
     // Wait for both the task and the `done` message: Piscina's reply uses another port, and may
     // overtake the thread's last messages.
-    await Promise.all([pool.run(task, { transferList: [port] }), done.promise]).catch(fail)
+    await Promise.all([pool.run(task, { transferList: [port] as never }), done.promise]).catch(fail)
     own.close()
     return report
   })

@@ -239,7 +239,7 @@ async function runWithProgress<T>(
     () => true,
   )
   const told = new Set<string>()
-  for (let isOver = false; !isOver && showsProgress; ) {
+  for (let isOver = false; !isOver && showsProgress;) {
     isOver = await Promise.race([ended, nodeClock.sleep(pollMs).then(() => false)])
     const { operations = [] } = (await cluster.status()) ?? {}
     for (const { id, steps } of operations) {

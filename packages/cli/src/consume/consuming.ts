@@ -85,7 +85,7 @@ export class ConsumeRun {
   async #write(batch: Batch, context: BatchContext, stopping: AbortSignal): Promise<void> {
     const { format, decode, count } = this.#settings
     this.#idleSinceMs = Number.POSITIVE_INFINITY
-    for (let next = 0; next < batch.length && !stopping.aborted && !context.signal.aborted; ) {
+    for (let next = 0; next < batch.length && !stopping.aborted && !context.signal.aborted;) {
       const last = Math.min(batch.length, next + count - this.#written)
       const decoded =
         decode &&
@@ -158,7 +158,7 @@ export class ConsumeRun {
       await Promise.race([this.#consumer.joined(), nodeClock.sleep(joinTimeoutMs, signal)])
       this.#idleSinceMs = Math.max(this.#idleSinceMs, nodeClock.monotonicMs())
     }
-    for (let leftMs = idleMs; leftMs > 0; ) {
+    for (let leftMs = idleMs; leftMs > 0;) {
       await nodeClock.sleep(Math.min(leftMs, checkIntervalMs), signal)
       leftMs = this.#idleSinceMs + idleMs - nodeClock.monotonicMs()
     }

@@ -45,7 +45,7 @@ export class RecordOutput {
    */
   #writeFile(chunk: Buffer): void {
     try {
-      for (let at = 0; at < chunk.length; ) at += writeSync(process.stdout.fd, chunk, at)
+      for (let at = 0; at < chunk.length;) at += writeSync(process.stdout.fd, chunk, at)
     } catch (error) {
       this.error = error as Error
     }

@@ -259,7 +259,7 @@ function isUnserved(error: unknown): error is SchemaRegistryError {
 /** A registry may limit a list without saying so, and may ignore or refuse `offset`. */
 async function allSubjects(registry: SchemaRegistry): Promise<Set<string>> {
   const names = new Set(await registry.subjects({ deleted: true }))
-  for (let count = 0; names.size > count; ) {
+  for (let count = 0; names.size > count;) {
     count = names.size
     if (count > maxSubjects) {
       throw new SchemaRegistryError(`the source lists more than ${maxSubjects} subjects`)

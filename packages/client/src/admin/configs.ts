@@ -172,10 +172,7 @@ function entryOf(config: ItemOf<Described['configs']>): ConfigEntry {
 
 /** A new value, null to remove the override, or an item to append to or subtract from a list. */
 export type ConfigChange =
-  | ConfigValue
-  | null
-  | { readonly append: ConfigValue }
-  | { readonly subtract: ConfigValue }
+  ConfigValue | null | { readonly append: ConfigValue } | { readonly subtract: ConfigValue }
 
 /** The changes to the configs of one resource. */
 export interface ConfigsToAlter extends ConfigResource {

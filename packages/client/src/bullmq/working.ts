@@ -240,7 +240,7 @@ export class Working {
   async extendLocks(ids: string[], tokens: string[], ms: number): Promise<string[]> {
     const locks = ids.map((id, i) => ({ id, token: tokens[i] ?? '' }))
     const lost: string[] = []
-    for (let i = 0; i < locks.length; ) {
+    for (let i = 0; i < locks.length;) {
       const part = await this.#queue.ask({
         do: 'extend',
         locks: locks.slice(i, i + jobLimits.items),

@@ -13,13 +13,7 @@ import type { TopicPartition } from './group/assignors/partitions.ts'
  * - `closed`: closed permanently.
  */
 export type ConsumerState =
-  | 'idle'
-  | 'joining'
-  | 'running'
-  | 'rebalancing'
-  | 'suspended'
-  | 'failed'
-  | 'closed'
+  'idle' | 'joining' | 'running' | 'rebalancing' | 'suspended' | 'failed' | 'closed'
 
 /** A consumer's state, lag and latest activity. */
 export interface ConsumerHealth {

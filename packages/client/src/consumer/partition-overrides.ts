@@ -6,8 +6,7 @@ import type { TopicPartition } from './group/assignors/partitions.ts'
 
 /** Where to seek: an offset, the beginning or end, or a timestamp in ms since the Unix epoch. */
 export type SeekTarget =
-  | { readonly offset: number | 'beginning' | 'end' }
-  | { readonly timestamp: number }
+  { readonly offset: number | 'beginning' | 'end' } | { readonly timestamp: number }
 
 /** A whole topic or, if `partitions` is set, some of its partitions. */
 export interface TopicPartitions {

@@ -454,10 +454,7 @@ type CallableHandlers<Jobs, State, Output, Use> = {
 }
 
 type HandlersOrModule<Jobs, State, Output, Added> =
-  | HandlerOfAll<Jobs, State, Output, Added>
-  | Handlers<Jobs, State, Output, Added>
-  | URL
-  | string
+  HandlerOfAll<Jobs, State, Output, Added> | Handlers<Jobs, State, Output, Added> | URL | string
 
 /** Otherwise a function would pass for the handlers of jobs named `call` or `apply`. */
 type NoFunction = { readonly [Symbol.hasInstance]?: never }

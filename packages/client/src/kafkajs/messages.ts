@@ -35,8 +35,7 @@ interface Received {
  * it for very old brokers.
  */
 export type KafkaMessage =
-  | (Received & { headers: IHeaders; size?: never })
-  | (Received & { headers?: never; size: number })
+  (Received & { headers: IHeaders; size?: never }) | (Received & { headers?: never; size: number })
 
 /** Messages that were fetched together from one partition. */
 export interface Batch {

@@ -23,14 +23,7 @@ import { within } from './with-timeout.ts'
  * `probe` the question why other requests hang. `recovery` also reaches a broker that is not ready.
  */
 export type Lane =
-  | 'main'
-  | 'produce'
-  | 'fetch'
-  | 'coordinator'
-  | 'probe'
-  | 'erasure'
-  | 'recovery'
-  | `poll-${number}`
+  'main' | 'produce' | 'fetch' | 'coordinator' | 'probe' | 'erasure' | 'recovery' | `poll-${number}`
 
 export interface RequestOptions {
   readonly signal?: AbortSignal | undefined

@@ -247,7 +247,7 @@ export class Channel {
   /** Credentials that have worked are refused briefly while a broker starts or a token is stale. */
   async #openRetryingLogin(): Promise<void> {
     const { env, authenticationRetryMs, problem } = this.#options
-    for (let untilMs: number | undefined; ; ) {
+    for (let untilMs: number | undefined; ;) {
       try {
         return await this.#open()
       } catch (error) {

@@ -27,7 +27,7 @@ function errorPosition(text: string): number {
   const closers: string[] = []
   /** The signs that may come next. `0` stands for any number or literal, and `k` for a key. */
   let expected = '{["0'
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     token.lastIndex = at
     const [whole = '', sign = '0'] = token.exec(text) ?? []
     const start = at + whole.length - whole.trimStart().length
@@ -35,7 +35,7 @@ function errorPosition(text: string): number {
     at += whole.length
     if (start === at || !(isKey || expected.includes(sign))) return start
     if (sign === '"') {
-      for (stringPart.lastIndex = at; stringPart.test(text); ) at = stringPart.lastIndex
+      for (stringPart.lastIndex = at; stringPart.test(text);) at = stringPart.lastIndex
       if (text[at] !== '"') return at
       at += 1
     }

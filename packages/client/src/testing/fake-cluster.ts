@@ -65,12 +65,7 @@ export interface RequestContext {
  * then close. `garbage`: send a malformed response. Undefined: use the default response.
  */
 export type Answer<S extends ApiSchema> =
-  | ResponseOf<S>
-  | 'drop'
-  | 'close'
-  | 'cut'
-  | 'garbage'
-  | undefined
+  ResponseOf<S> | 'drop' | 'close' | 'cut' | 'garbage' | undefined
 
 export type Responder<S extends ApiSchema> = (
   request: RequestOf<S>,

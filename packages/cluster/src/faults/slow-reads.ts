@@ -28,7 +28,7 @@ export class SlowReads {
       load: async parts => {
         await reads?.load(parts)
         const startMs = this.#clock.monotonicMs()
-        for (let leftMs = this.#delayMs; leftMs > 0; ) {
+        for (let leftMs = this.#delayMs; leftMs > 0;) {
           await this.#changed.wait(Math.ceil(leftMs))
           leftMs = startMs + this.#delayMs - this.#clock.monotonicMs()
         }

@@ -82,12 +82,7 @@ export interface StoreState {
 }
 
 export type StoredJobState =
-  | JobState
-  | 'active'
-  | 'blocked'
-  | 'suspended'
-  | 'completed'
-  | 'cancelled'
+  JobState | 'active' | 'blocked' | 'suspended' | 'completed' | 'cancelled'
 
 export interface RateLimit {
   readonly max: number

@@ -24,8 +24,7 @@ export interface Session {
  * `Session.needs`. Responds with a `NewSession`, and sets a cookie.
  */
 export type SessionRequest =
-  | { readonly token: string }
-  | { readonly username: string; readonly password: string }
+  { readonly token: string } | { readonly username: string; readonly password: string }
 
 export interface NewSession extends Session {
   /**

@@ -1,6 +1,5 @@
 // The HTTP application: the middleware that checks every request, in order, and the routes.
 
-import { setMaxListeners } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { getRequestListener } from '@hono/node-server'
 import type { Logger } from '@klamm/base/env'
@@ -106,8 +105,6 @@ export class App {
     if (this.#settings.login !== undefined) await permissionsOf(user.context)
     if (this.#settings.isOwnerByDefault) await this.#checkOwnerAccess(user.context)
     const { signal } = c.req.raw
-    // Node 20 warns if more than ten concurrent calls listen to one signal, so remove the limit.
-    setMaxListeners(0, signal)
     c.set('context', { ...user.context, call: { signal, timeoutMs: callTimeoutMs } })
     await next()
     // Clear the cache even if the request failed, because its change may have been partly applied.

@@ -37,7 +37,7 @@ test('all of 621 dead jobs are paged newest first, and can be searched', async (
   })
   await expect.poll(() => queue.getJobCounts(), patiently).toMatchObject({ dead: 621 })
   const jobs: JobPage['items'][number][] = []
-  for (let cursor: string | null = ''; cursor !== null; ) {
+  for (let cursor: string | null = ''; cursor !== null;) {
     const page: JobPage = await browser.get('/queues/dying/search', { state: 'dead', cursor })
     expect(page.items.length).toBeLessThanOrEqual(50)
     jobs.push(...page.items)

@@ -57,7 +57,7 @@ export function queueQueryOf<Shape extends z.ZodRawShape>(
   shape: Shape,
   { isStrict = false } = {},
 ): z.output<z.ZodObject<Shape>> {
-  for (const [name, values] of Object.entries(c.req.queries())) {
+  for (const [name, values = []] of Object.entries(c.req.queries())) {
     const isChecked = isStrict || name === 'queue' || filterNames.includes(name)
     const most = name === 'queue' || Object.hasOwn(shape, name) ? 1 : 0
     if (!isChecked || values.join('') === '' || new Set(values).size <= most) continue

@@ -308,7 +308,7 @@ describe('messages', () => {
     await producer.send({ topic, messages })
     const pages = async (query: object) => {
       const values = []
-      for (let cursor: string | null = ''; cursor !== null; ) {
+      for (let cursor: string | null = ''; cursor !== null;) {
         const page: Messages = await web.get(`/topics/${topic}/messages`, {
           ...query,
           limit: 7,

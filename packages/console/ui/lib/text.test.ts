@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { describeFilter, parseFilters } from './filters.ts'
 import { bytes, count, duration, timestamp } from './format.ts'
@@ -19,9 +19,9 @@ test('invisible and reordering characters are escaped, but emoji and other scrip
   ])
 })
 
-test('a route round-trips with any name and any parameter', () => {
+test('a route round-trips with any name and any parameter', async () => {
   const name = fc.string({ unit: fc.constantFrom(...'a./\\?#%&=+ \n\0é😀', '..', '%2E') })
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, (group, search) => {
       const { hash } = new URL(href(['groups', group], { search }), 'http://127.0.0.1/')
       const { path, query } = parseRoute(hash)
@@ -31,8 +31,8 @@ test('a route round-trips with any name and any parameter', () => {
   expect(parseRoute('#/groups/100%').path).toEqual(['groups', '100%'])
 })
 
-test('JSON is indented as JSON.stringify does, without changing a token', () => {
-  fc.assert(
+test('JSON is indented as JSON.stringify does, without changing a token', async () => {
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 5 }), json => {
       expect(indentJson(json)).toBe(JSON.stringify(JSON.parse(json), null, 2))
     }),

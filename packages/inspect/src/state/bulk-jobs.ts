@@ -46,7 +46,7 @@ export async function countJobs<Data, Result>(
   { byError = false, cursor, mayContinue }: Steps<JobCount> & { readonly byError?: boolean } = {},
 ): Promise<JobCount> {
   let tally: JobTally = { counts: {}, errors: [] }
-  for (let { snapshot } = selection; ; ) {
+  for (let { snapshot } = selection; ;) {
     const selector = queue[queueLink].selector()
     const step = await selector.count({ ...selection, snapshot }, byError, cursor)
     snapshot = step.snapshot

@@ -53,7 +53,7 @@ export function fetcherOf(reader: Reader, isCommitted: boolean): FetchAll {
     // transactions only for a read_committed fetch.
     const values = new Map(results.map(({ key, value }) => [key, value]))
     // Such a response can end earlier than the first, so go on while that resolves any batch.
-    for (let hasResolved = true; hasResolved; ) {
+    for (let hasResolved = true; hasResolved;) {
       const unsure = [...values].flatMap(([key, value]) => {
         const first = value?.batches.find(isUnknown)
         const offset = Math.max(key.offset, first?.header?.baseOffset ?? 0)

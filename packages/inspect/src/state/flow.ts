@@ -101,7 +101,7 @@ function withNamesAsRefs(jobs: readonly FlowJob[]): FlowJob[] {
 
 /** The nodes are in one partition. */
 async function read(core: ClientCore, flowId: string, nodes: readonly Node[]): Promise<void> {
-  for (let left = nodes; left[0] !== undefined; ) {
+  for (let left = nodes; left[0] !== undefined;) {
     const ids = left.map(({ link }) => link.id)
     const jobs = await orError(describeJobs(core, left[0].link, { op: 'find', ids, parts }))
     const count = KafkaError.is(jobs) ? left.length : Math.max(1, jobs.length)

@@ -32,7 +32,7 @@ export function markTransactions(
   const marks = new Map<number, TransactionMark | undefined>()
   /** The batches that no marker has followed yet, by producer id. */
   const unended = new Map<number, BatchHeader[]>()
-  for (let at = 0, next = 0; next < reached; ) {
+  for (let at = 0, next = 0; next < reached;) {
     const header = readBatchHeader(bytes, at)
     const { producerId, sizeInBytes } = header
     if (isControlBatch(header)) {

@@ -84,7 +84,7 @@ export class ClusterRunner {
    */
   async run(signal: AbortSignal): Promise<void> {
     try {
-      for (let failures = 0; this.#exists; ) {
+      for (let failures = 0; this.#exists;) {
         const delayMs = Math.min(intervalMs * 2 ** failures, maxRetryMs)
         if (this.#next === undefined) await this.#notifier.wait(delayMs, signal)
         signal.throwIfAborted()

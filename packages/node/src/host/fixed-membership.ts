@@ -168,7 +168,7 @@ export class FixedMembership implements AsyncDisposable {
   async #announce(signal: AbortSignal): Promise<never> {
     const { peers, settings, fence } = this.#options
     const { voters, brokerId } = settings
-    for (let dueMs = 0; ; ) {
+    for (let dueMs = 0; ;) {
       const quorum = this.#quorum
       const isLed = quorum !== undefined && quorum.controllerId !== -1
       const serves = (id: number) => isLed && quorum.image.cluster.isUnfenced(id)

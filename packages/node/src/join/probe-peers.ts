@@ -5,7 +5,7 @@ import type { PeerProbe, ProbePeers } from '@klamm/broker'
 import type { Lineage } from '../directory/generation.ts'
 import { isLater } from '../peers/fence.ts'
 import type { TcpAddress } from '../peers/guest.ts'
-import { ask, branchesOf, type Seen, type SurveyEnv, survey } from './survey.ts'
+import { ask, type Seen, type SurveyEnv, survey } from './survey.ts'
 
 export interface ProbeOptions extends SurveyEnv {
   readonly clusterId: string
@@ -18,9 +18,8 @@ export interface ProbeOptions extends SurveyEnv {
 export function peerProber(options: ProbeOptions): ProbePeers {
   const look = { wants: 'look' } as const
   return async (registered, signal) => {
-    using branches = branchesOf(signal)
     const known = [...options.contacts, ...registered].map(async ([brokerId, address]) =>
-      probesOf(options, address, await ask(options, address, look, branches.next()), brokerId),
+      probesOf(options, address, await ask(options, address, look, signal), brokerId),
     )
     const targets = options.join.map(entry => ({ entry, source: 'listed' as const }))
     const found = survey(options, targets, look, signal).then(seen =>

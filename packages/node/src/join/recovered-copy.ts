@@ -5,7 +5,7 @@ import type { Lineage } from '../directory/generation.ts'
 import { isLater } from '../peers/fence.ts'
 import type { TcpAddress } from '../peers/guest.ts'
 import type { Identity } from './newcomer.ts'
-import { addressesOf, ask, branchesOf, type SurveyEnv } from './survey.ts'
+import { addressesOf, ask, type SurveyEnv } from './survey.ts'
 
 /** A silent host delays the start of a recovered broker by this many ms. */
 const lookMs = 3_000
@@ -53,10 +53,9 @@ async function findOriginal(
   lineage: Lineage,
 ): Promise<{ readonly at: TcpAddress; readonly hasController: boolean } | undefined> {
   using deadline = new Deadline(env.clock, lookMs, 'the search for the original')
-  using branches = branchesOf(deadline.signal)
   const addresses = await addressesOf(env, env.join, deadline.signal)
   const answers = await Promise.all(
-    addresses.map(at => ask(env, at, { wants: 'look' }, branches.next())),
+    addresses.map(at => ask(env, at, { wants: 'look' }, deadline.signal)),
   )
   const originals = addresses.flatMap((at, i) => {
     const answer = answers[i]

@@ -41,17 +41,16 @@ export async function survey(
   request: GuestRequest,
   signal: AbortSignal,
 ): Promise<Seen[]> {
-  using branches = branchesOf(signal)
   const answers = new Map<string, Promise<Seen['answer']>>()
   const see = async (at: TcpAddress, source: Seen['source']): Promise<Seen> => {
     const address = addressText(at)
-    const answer = answers.get(address) ?? ask(env, at, request, branches.next())
+    const answer = answers.get(address) ?? ask(env, at, request, signal)
     answers.set(address, answer)
     return { address, at, source, answer: await answer }
   }
   const seen = await Promise.all(
     targets.map(async ({ entry, source }): Promise<Seen[]> => {
-      const hosts = await hostsOf(env, entry.host, branches.next())
+      const hosts = await hostsOf(env, entry.host, signal)
       if ('problem' in hosts)
         return [{ address: addressText(entry), at: entry, source, answer: hosts }]
       return Promise.all(hosts.map(host => see({ ...entry, host }, source)))
@@ -67,9 +66,8 @@ export async function addressesOf(
   entries: readonly TcpAddress[],
   signal: AbortSignal,
 ): Promise<TcpAddress[]> {
-  using branches = branchesOf(signal)
   const found = entries.map(async entry => {
-    const hosts = await hostsOf(env, entry.host, branches.next())
+    const hosts = await hostsOf(env, entry.host, signal)
     return 'problem' in hosts ? [] : hosts.map(host => ({ ...entry, host }))
   })
   return (await Promise.all(found)).flat()
@@ -106,22 +104,5 @@ async function hostsOf(
   } catch (error) {
     if (isUnknownName(error)) return { kind: 'absent', problem: 'the name has no address' }
     return { kind: 'silent', problem: messageOf(error) }
-  }
-}
-
-/** Makes signals that abort with `parent`. Node 20 warns of over ten listeners on one signal. */
-export function branchesOf(parent: AbortSignal): Disposable & { next(): AbortSignal } {
-  const branches: AbortController[] = []
-  const onAbort = (): void => {
-    for (const branch of branches) branch.abort(parent.reason)
-  }
-  parent.addEventListener('abort', onAbort)
-  return {
-    next() {
-      const branch = new AbortController()
-      branches.push(branch)
-      return parent.aborted ? parent : branch.signal
-    },
-    [Symbol.dispose]: () => parent.removeEventListener('abort', onAbort),
   }
 }

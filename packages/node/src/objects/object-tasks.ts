@@ -131,7 +131,7 @@ function get(root: string, key: string, range: ObjectRange | undefined): Uint8Ar
     const { size } = fs.fstatSync(file)
     const { position, length } = range ?? { position: 0, length: size }
     const bytes = new Uint8Array(Math.max(0, Math.min(length, size - position)))
-    for (let filled = 0; filled < bytes.length; ) {
+    for (let filled = 0; filled < bytes.length;) {
       const count = fs.readSync(file, bytes, filled, bytes.length - filled, position + filled)
       if (count === 0) return bytes.slice(0, filled)
       filled += count

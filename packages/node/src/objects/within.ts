@@ -1,6 +1,5 @@
 // Bounds the wait for work that cannot be cancelled.
 
-import { setMaxListeners } from 'node:events'
 import { ObjectStoreError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 
@@ -17,8 +16,6 @@ export async function within<T>(
   })
   const onAbort = (): void => reject(signal?.reason)
   if (signal?.aborted === true) onAbort()
-  // Every call of a store begins here, and callers share a signal among many. Node 20 warns at 11.
-  if (signal !== undefined) setMaxListeners(0, signal)
   signal?.addEventListener('abort', onAbort)
   try {
     return await Promise.race([interrupted, work])

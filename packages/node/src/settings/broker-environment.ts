@@ -89,8 +89,8 @@ export function readEnvironment(
 }
 
 /**
- * `node --env-file` takes a byte order mark for a part of the first name. Node 20 also includes any
- * comments before it. Of a file in UTF-16, only the mark and one letter remain.
+ * `node --env-file` takes a byte order mark for a part of the first name. Of a file in UTF-16, only
+ * the mark and one letter remain.
  */
 function checkEncoding(variables: Variables): void {
   const remedy = 'save the file as UTF-8 without a byte order mark (BOM)'

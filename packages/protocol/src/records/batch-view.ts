@@ -29,7 +29,7 @@ export interface WholeBatches {
  */
 export function readBatches(bytes: Uint8Array): BatchHeader[] {
   const batches: BatchHeader[] = []
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const header = batchAt(bytes, at)
     if (header === undefined) {
       throw new RecordsError(

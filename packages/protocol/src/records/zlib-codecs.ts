@@ -2,23 +2,13 @@
 // frame and rejects bytes after the last gzip member; Kafka does neither.
 
 import type { Buffer } from 'node:buffer'
-import zlib, { crc32, inflateRawSync } from 'node:zlib'
+import { constants, crc32, inflateRawSync, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { maxCompressionRatios } from './batch-header.ts'
 import { asBuffer, type DecompressedOutput, isMalformed } from './decompressed-output.ts'
 import { frameCostBytes, zstdWindowBytesPerCostByte } from './limits.ts'
 import { RecordsError } from './records-error.ts'
 import { zstdFrameAt } from './zstd-frame.ts'
-import { wasmZstdCompress, wasmZstdDecompress } from './zstd-wasm.ts'
 
-type Coder = (bytes: Uint8Array, options: object) => unknown
-
-/** Undefined before Node 22.15. */
-const { zstdCompressSync, zstdDecompressSync } = zlib as {
-  readonly zstdCompressSync?: Coder
-  readonly zstdDecompressSync?: Coder
-}
-/** The id of zstd's compression level parameter, ZSTD_c_compressionLevel. */
-const zstdLevelParameter = 100
 const defaultZstdLevel = 3
 
 /** Flags of a gzip member header (RFC 1952). */
@@ -74,8 +64,7 @@ function gzipBodyAt(view: Buffer, start: number): number | undefined {
 }
 
 export function zstdCompress(bytes: Uint8Array, level = defaultZstdLevel): Uint8Array {
-  if (zstdCompressSync === undefined) return wasmZstdCompress(bytes, level)
-  return zstdCompressSync(bytes, { params: { [zstdLevelParameter]: level } }) as Uint8Array
+  return zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: level } })
 }
 
 /**
@@ -108,12 +97,10 @@ interface Decoded {
 }
 
 function decodeFrame(codec: 'gzip' | 'zstd', bytes: Uint8Array, output: DecompressedOutput) {
-  const decode: Coder | undefined = codec === 'gzip' ? inflateRawSync : zstdDecompressSync
+  const decode: (bytes: Uint8Array, options: object) => unknown =
+    codec === 'gzip' ? inflateRawSync : zstdDecompressSync
   try {
     const options = { info: true, maxOutputLength: Math.max(1, output.remainingBytes) }
-    if (decode === undefined) {
-      return { part: wasmZstdDecompress(bytes, options.maxOutputLength), readBytes: bytes.length }
-    }
     const { buffer, engine } = decode(bytes, options) as Decoded
     return { part: buffer, readBytes: engine.bytesWritten }
   } catch (cause) {

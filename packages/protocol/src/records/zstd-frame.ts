@@ -49,7 +49,7 @@ export function zstdFrameAt(view: Buffer, start: number): ZstdFrame {
   const dictionaryIdBytes = (1 << (flags & 3)) >> 1
   const contentSizeBytes = isSingleSegment || flags >> 6 > 0 ? 1 << (flags >> 6) : 0
   at += dictionaryIdBytes + contentSizeBytes
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const header = uintAt(view, at, 3)
     isLast = (header & 1) !== 0
     at += 3 + (((header >> 1) & 3) === repeatedByteBlock ? 1 : header >> 3)

@@ -11,8 +11,7 @@ import type { NodeHandle } from '@klamm/cluster/internal/launch/launcher'
  * broker with its previous options.
  */
 export type BrokerCommand =
-  | 'launch'
-  | Exclude<keyof NodeHandle, 'brokerId' | 'ports' | 'closeBackup' | 'announceStop'>
+  'launch' | Exclude<keyof NodeHandle, 'brokerId' | 'ports' | 'closeBackup' | 'announceStop'>
 
 /** A running broker that the old supervisor hands over to the new one. */
 export interface HandedOverBroker {

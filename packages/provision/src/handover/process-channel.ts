@@ -4,7 +4,8 @@ import type { ChildProcess } from 'node:child_process'
 import type { Channel } from './handover-protocol.ts'
 
 /** One end of the channel: `process` in the child, or the ChildProcess in the parent. */
-interface End extends Pick<ChildProcess, 'connected' | 'disconnect'> {
+interface End extends Pick<ChildProcess, 'connected'> {
+  disconnect?(): void
   readonly send?: ChildProcess['send'] | undefined
   on(event: string, listener: (message: unknown) => void): unknown
 }
@@ -64,6 +65,6 @@ export class ProcessChannel<Outgoing extends object, Incoming>
   }
 
   end(): void {
-    if (this.#end.connected) this.#end.disconnect()
+    if (this.#end.connected) this.#end.disconnect?.()
   }
 }

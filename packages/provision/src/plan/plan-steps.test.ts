@@ -1,7 +1,7 @@
 // The planned steps take a cluster from any state to any desired state, even after an interrupted
 // apply. The cluster is modelled here as a plain value that the steps transform.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   type ConfigChange,
@@ -144,7 +144,7 @@ const anyHistory = fc.array(fc.record({ wanted: anyWanted, steps: fc.nat(12) }),
   maxLength: 5,
 })
 
-test('after any interruption, the steps reach the desired state and the next plan is empty', () => {
+test('after any interruption, the steps reach the desired state and the next plan is empty', async () => {
   const leads = fc.property(anyHistory, anyWanted, (history, last) => {
     let found = newCluster(history[0]?.wanted ?? last)
     for (const { wanted, steps } of history) {
@@ -165,7 +165,7 @@ test('after any interruption, the steps reach the desired state and the next pla
     expect(found.users).toEqual(last.users)
     expect(found.acls.map(textOfAcl).sort()).toEqual(last.acls.map(textOfAcl).sort())
   })
-  fc.assert(leads, { numRuns: 500 })
+  await fc.assert(leads, { numRuns: 500 })
 })
 
 test('a plan shows old and new values, but no secrets', () => {
@@ -190,8 +190,8 @@ test('a plan shows old and new values, but no secrets', () => {
   ])
 })
 
-test('features are upgraded only after every broker runs the new version', () => {
-  const [drawn] = fc.sample(anyWanted, { numRuns: 1, seed: 1 })
+test('features are upgraded only after every broker runs the new version', async () => {
+  const [drawn] = await fc.sample(anyWanted, { numRuns: 1, seed: 1 })
   const wanted = { ...(drawn as DesiredCluster), revision: { version: 'new' } }
   const upgradable = [{ name: 'transaction.version', level: 2 }]
   let found: ObservedCluster = {

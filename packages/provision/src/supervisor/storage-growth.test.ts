@@ -1,6 +1,6 @@
 // The rule for automatic volume expansion.
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { expandedVolumeSize, type GrowthRule } from './storage-growth.ts'
 
@@ -19,11 +19,11 @@ test.each([
   expect(expandedVolumeSize(rule, { volumeBytes, usedBytes, sinceGrownMs })).toBe(expected)
 })
 
-test('a volume never shrinks, for any size and usage', () => {
+test('a volume never shrinks, for any size and usage', async () => {
   const bytes = fc.integer({ min: 1, max: 2_000 })
   const neverShrinks = fc.property(bytes, bytes, (volumeBytes, usedBytes) => {
     const grown = expandedVolumeSize(rule, { volumeBytes, usedBytes, sinceGrownMs: undefined })
     return grown === undefined || grown > volumeBytes
   })
-  fc.assert(neverShrinks)
+  await fc.assert(neverShrinks)
 })

@@ -1,7 +1,7 @@
 // Writes JSON after validating it, and reads it. Reading does not validate: a schema's patterns
 // would then run on other people's data.
 
-import { type OutputUnit, type Schema, validate } from '@cfworker/json-schema'
+import { type OutputUnit, type Schema, Validator } from '@cfworker/json-schema'
 import { type Codec, InvalidData, type TextCodec } from '../format.ts'
 import { hasRoundedNumber, jsonText, parseJson, syntaxProblem } from '../json-text.ts'
 import { limits, maxValues } from '../limits.ts'
@@ -103,25 +103,29 @@ function stringified(given: unknown, at: Position): string {
 
 function validator(nodes: readonly [Node, ...Node[]]): (text: string) => void {
   const schemas = new Map(nodes.map(node => [node, {} as Record<string, unknown>]))
-  const lookup: Record<string, Schema> = {}
-  let refsLeft = 0
-  for (const [index, [node, schema]] of [...schemas].entries()) {
+  const indexes = new Map(nodes.map((node, index) => [node, index]))
+  const $defs: Record<number, unknown> = { 0: schemas.get(nodes[0]) }
+  let refsLeft = Number.POSITIVE_INFINITY
+  for (const [node, schema] of schemas) {
     fill(schema, node, each => schemas.get(each))
     if (node.one.$ref === undefined) continue
-    const target = schemas.get(node.one.$ref)
-    schema.$ref = String(index)
-    // Only `$ref`s can make the work grow faster than the schema and the value.
-    const get = (): unknown => {
+    const index = indexes.get(node.one.$ref) ?? 0
+    const pointer = `#/$defs/${index}`
+    $defs[index] = schemas.get(node.one.$ref)
+    // Only `$ref`s can make the work grow faster than the schema and the value. The library's
+    // `maxEvaluations` counts all schemas, and cannot depend on the value.
+    const get = (): string => {
       if (--refsLeft < 0) throw new RangeError('its schema has too many $refs to follow')
-      return target
+      return pointer
     }
-    Object.defineProperty(lookup, index, { get })
+    Object.defineProperty(schema, '$ref', { get })
   }
+  const checker = new Validator({ $defs } as Schema)
   return text => {
     refsLeft = maxValues(text.length)
     let errors: OutputUnit[]
     try {
-      errors = validate(JSON.parse(text), schemas.get(nodes[0]) as Schema, '2020-12', lookup).errors
+      errors = checker.validateAt(JSON.parse(text), $defs[0] as Schema).errors
     } catch (error) {
       // A cycle of `$ref`s overflows the stack, and a pattern may be malformed.
       throw new InvalidData(

@@ -25,7 +25,7 @@ export class Framer {
     if (this.#missing > 0) return []
     const bytes = Buffer.concat(this.#held.splice(0))
     const messages: Buffer[] = []
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const stated = this.#endOf(bytes, at)
       const end = stated > at && stated - at <= maxMessageBytes ? stated : bytes.length
       if (end > bytes.length) {

@@ -248,7 +248,7 @@ export class Run {
   }
 
   async #until(limitMs: number, isDone: () => boolean | Promise<boolean>): Promise<void> {
-    for (const endMs = now() + limitMs; now() < endMs && !(await isDone()); )
+    for (const endMs = now() + limitMs; now() < endMs && !(await isDone());)
       await nodeClock.sleep(pollMs, this.#context.signal)
   }
 

@@ -220,7 +220,7 @@ export class Service implements AsyncDisposable {
     // lsof costs too much for a whole search.
     const isOn = (): boolean =>
       !this.signal.aborted && (this.#isLearning || process.platform === 'linux')
-    for (let steps = 0; isOn(); ) {
+    for (let steps = 0; isOn();) {
       await this.connections.sample(this.instances.flatMap(({ pid }) => pid ?? []))
       const stages = [...(first?.holdings.stages ?? [])].filter(each => each !== 'connected')
       const reached = stages.length + Number(first?.hasPrintedReady)

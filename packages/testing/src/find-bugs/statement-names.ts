@@ -46,7 +46,7 @@ function endsInEscape(literal: string): boolean {
 function endOfNestedComment(sql: string, from: number): number {
   const marks = /\/\*|\*\//g
   marks.lastIndex = from
-  for (let depth = 1; depth > 0; ) {
+  for (let depth = 1; depth > 0;) {
     const mark = marks.exec(sql)?.[0]
     if (mark === undefined) return sql.length
     depth += mark === '/*' ? 1 : -1

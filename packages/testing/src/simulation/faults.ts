@@ -207,7 +207,7 @@ function cutsOf(
   const probability = settings.cutProbabilities[after]
   if (probability === 0) return []
   const cuts: PowerCut[] = []
-  for (let count = 0; count < maxCounts[after]; ) {
+  for (let count = 0; count < maxCounts[after];) {
     count += Math.ceil(Math.log(1 - random.float()) / Math.log(1 - probability))
     const victim = random.pick(brokerIds)
     const cut = {
@@ -244,7 +244,7 @@ function clientFaultsOf(random: Random, options: FaultScheduleOptions): ClientFa
 
 function timesOf(random: Random, meanMs: number, endMs: number): number[] {
   const times: number[] = []
-  for (let atMs = 0; ; ) {
+  for (let atMs = 0; ;) {
     atMs += -Math.log(1 - random.float()) * meanMs
     if (atMs >= endMs) return times
     times.push(atMs)

@@ -216,7 +216,7 @@ test('a log file needs no real(), unless simulated code waits for it', async () 
 
 test('a loop that waits for the clock, and an error in a timer, fail the run', async () => {
   const spinning = calmly(async () => {
-    for (const endMs = Date.now() + 1; Date.now() < endMs; );
+    for (const endMs = Date.now() + 1; Date.now() < endMs;);
   })
   await expect(spinning).rejects.toThrow('the test waits for the clock in a loop')
   const throwing = calmly(async () => {

@@ -7,7 +7,7 @@ export async function thin<T>(
 ): Promise<readonly T[]> {
   let smallest = items
   for (let size = Math.ceil(items.length / 2); size > 0; size = Math.floor(size / 2)) {
-    for (let at = 0; at < smallest.length; ) {
+    for (let at = 0; at < smallest.length;) {
       const rest = smallest.toSpliced(at, size)
       if (await stillFails(rest)) smallest = rest
       else at += size

@@ -42,7 +42,7 @@ export async function waitForIdle(
     const names = await queuesNamed(kafka, name, seen, sleep, subscribed)
     const readers = await Promise.all(names.map(each => readerOf(kafka, each, tools.now)))
     // Partitions are read one by one. Two equal readings show that no job has slipped between them.
-    for (let before: string | undefined; ; ) {
+    for (let before: string | undefined; ;) {
       const all = await Promise.all(readers.map(read => read()))
       const reading = all.find(each => !each.isIdle) ?? { isIdle: true, text: JSON.stringify(all) }
       if (reading.isIdle && reading.text === before) return

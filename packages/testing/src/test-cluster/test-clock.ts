@@ -36,7 +36,7 @@ const defaultWaitMs = 2_000
 class SkippingClock implements TestClock {
   readonly #time: InlineTime
   readonly #watch: WorkWatch
-  /** The signals are polled, because Node 20 warns about a signal with more than ten listeners. */
+  /** A client has closed once its signal has aborted. */
   readonly #clients = new Map<Prepare, AbortSignal>()
   #lastAdvance: Promise<unknown> = Promise.resolve()
 

@@ -90,7 +90,7 @@ export async function createProject(
     symlinkSync(to, join(directory, 'node_modules', name))
   mkdirSync(join(directory, 'node_modules'), { recursive: true })
   link('klamm', join(await installedApplication(), 'node_modules', 'klamm'))
-  link('execa', await tool('execa', '9.6.0'))
+  link('execa', await tool('execa', '10.2.1'))
   write('main.js', omitsProgram ? plainServer : program)
   write('app.js', application(ledger, usesTurborepo ? 'detached: true' : ''))
   const manifest = { name: 'shop', type: 'module', packageManager: 'npm@10.9.0' }
@@ -98,7 +98,7 @@ export async function createProject(
   if (!usesTurborepo) return { directory, variables, command: [process.execPath, 'main.js'] }
   const start = `"cache": false, "persistent": true, ${passThroughEnv}`
   write('turbo.json', `{ "noUpdateNotifier": true, "tasks": { "start": { ${start} } } }`)
-  const turbo = join(await tool('turbo', '2.11.14'), 'bin', 'turbo')
+  const turbo = join(await tool('turbo', '2.11.20'), 'bin', 'turbo')
   return {
     directory,
     variables: { ...variables, TURBO_TELEMETRY_DISABLED: '1' },

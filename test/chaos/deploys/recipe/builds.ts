@@ -70,8 +70,8 @@ export async function buildNestGateway(cwd: string): Promise<Build> {
     'main.ts': `import { EventsGateway } from './events.gateway.js'\n${main}`,
   }
   return await buildNest(cwd, files, {
-    '@nestjs/platform-socket.io': '12.6.3',
-    '@nestjs/websockets': '12.6.3',
+    '@nestjs/platform-socket.io': '12.9.0',
+    '@nestjs/websockets': '12.9.0',
     'socket.io': '4.8.4',
   })
 }
@@ -80,10 +80,10 @@ async function buildNest(cwd: string, further: Files = {}, packages: object = {}
   const files = { ...nestFiles, ...filesIn(frameworksPage, 'NestJS'), ...further }
   await install(cwd, files, {
     ...packages,
-    '@nestjs/common': '12.6.3',
-    '@nestjs/core': '12.6.3',
-    '@nestjs/platform-express': '12.6.3',
-    '@types/node': '24.19.2',
+    '@nestjs/common': '12.9.0',
+    '@nestjs/core': '12.9.0',
+    '@nestjs/platform-express': '12.9.0',
+    '@types/node': '26.6.13',
     'reflect-metadata': '0.2.2',
     rxjs: '7.8.2',
   })
@@ -109,10 +109,10 @@ async function buildNext(cwd: string, server: 'standalone' | 'start'): Promise<B
 async function buildSvelteKit(root: string, shared: 'external' | 'bundled'): Promise<Build> {
   const [klamm, jobs] = [await tarball(), { '@shop/jobs': 'workspace:*' }]
   const devDependencies = {
-    '@sveltejs/adapter-node': '6.0.6',
-    '@sveltejs/kit': '3.7.0',
-    '@sveltejs/vite-plugin-svelte': '7.4.0',
-    svelte: '5.63.1',
+    '@sveltejs/adapter-node': '6.0.7',
+    '@sveltejs/kit': '3.7.1',
+    '@sveltejs/vite-plugin-svelte': '7.5.0',
+    svelte: '5.66.0',
     vite: '8.4.6',
     ...(shared === 'bundled' && jobs),
   }

@@ -50,7 +50,7 @@ async function runJobInThread() {
   return { isPiscinaPreloaded, result, error }
 }
 
-/** Enough requests wait on one abort signal to exceed the listener limit of Node 20. */
+/** Enough requests wait on one abort signal to exceed the usual limit of ten listeners. */
 async function concurrentTransactions() {
   const { startTestCluster } = await import('klamm/testing')
   const cluster = await startTestCluster({ topics: { orders: {} } })

@@ -150,7 +150,7 @@ export class Instance {
       this.broker = undefined
       await broker.stop(0)
       await eraseStorage(storage)
-      for (let isRestored = false; !isRestored; ) {
+      for (let isRestored = false; !isRestored;) {
         try {
           claimedId = await this.#restore()
           isRestored = true

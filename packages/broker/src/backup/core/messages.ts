@@ -124,8 +124,7 @@ export type StepRequest = {
 }[Step]
 
 export type StepReply<S extends Step> =
-  | { readonly reply: Steps[S]['reply'] }
-  | { readonly problem: string }
+  { readonly reply: Steps[S]['reply'] } | { readonly problem: string }
 
 /** An expected reason for which a round makes no restore point. */
 export class RoundFailed extends Error {

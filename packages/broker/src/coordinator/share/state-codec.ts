@@ -81,7 +81,7 @@ export function encodeRanges({ startOffset, ranges }: ShareState): Uint8Array {
 export function decodeRanges(startOffset: number, bytes: Uint8Array): StateRange[] {
   const reader = new Reader(bytes)
   const ranges: StateRange[] = []
-  for (let nextOffset = startOffset; reader.remaining > 0; ) {
+  for (let nextOffset = startOffset; reader.remaining > 0;) {
     const firstOffset = nextOffset + takeLength(reader)
     const lastOffset = firstOffset + takeLength(reader)
     const head = reader.uvarint()

@@ -17,8 +17,7 @@ import { inboxMoveId, moveOf } from '../../schedule/schedule-records.ts'
 
 /** A record that does not say whose it is names its job. It is erased unless the store has that. */
 export type JobName =
-  | { readonly id: string }
-  | { readonly partition: number; readonly number: number }
+  { readonly id: string } | { readonly partition: number; readonly number: number }
 
 type Content = Pick<StoredRecord, 'key' | 'headers'>
 

@@ -35,7 +35,7 @@ export async function filterLog(
 ): Promise<boolean> {
   const isDurable = !isSame() || partition.log.durableEndOffset >= endOffset
   assert(isDurable, 'only durable records may be rewritten')
-  for (let offset = 0; offset < endOffset; ) {
+  for (let offset = 0; offset < endOffset;) {
     const maxBytes = await partition.log.loader.load(offset, pieceBytes, endOffset)
     await pacer.turn(signal)
     const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes) : undefined

@@ -60,7 +60,7 @@ export function readItems(
     count += 1
     try {
       const cursor = batch && openRecords(batch, readBatchHeader(batch))
-      for (let isFirst = true; cursor?.next(); ) {
+      for (let isFirst = true; cursor?.next();) {
         const offset = info.baseOffset + cursor.offsetDelta
         if (offset < end) continue
         if (!isFirst && isFull()) return { items, end: offset }

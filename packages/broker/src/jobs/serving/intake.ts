@@ -56,7 +56,7 @@ export function skipOwnBatches({ meta }: Store, endOffset: number): void {
 /** The first offset of a record that has not become a job yet. */
 export function firstNeededOffset({ rows, meta }: Store): number {
   let offset = meta.intakeOffset
-  for (let row = rows.first(kinds.transaction); row !== undefined; ) {
+  for (let row = rows.first(kinds.transaction); row !== undefined;) {
     offset = Math.min(offset, numberAt(row[0]))
     row = rows.first(kinds.transaction, row[0].slice(0, row[0].indexOf(' ') + 1) + end)
   }

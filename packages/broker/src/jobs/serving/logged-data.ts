@@ -57,7 +57,7 @@ export class LoggedData {
     const header = batch && readBatchHeader(batch)
     const values: (Uint8Array | null)[] = []
     if (batch && header && (isOwnBatch(header) || isDataBatch(header))) {
-      for (const cursor = openRecords(batch, header); cursor.next(); )
+      for (const cursor = openRecords(batch, header); cursor.next();)
         values[cursor.offsetDelta] = cursor.value
       this.#baseOffset = header.baseOffset
     }

@@ -197,7 +197,7 @@ export function hasMessagesFor({ meta, rows }: Store, target: Target): boolean {
 /** The targets that have messages. */
 export function outboxTargets({ rows }: Store): Target[] {
   const targets: Target[] = []
-  for (let row = rows.first(kinds.outbox); row !== undefined; ) {
+  for (let row = rows.first(kinds.outbox); row !== undefined;) {
     const prefix = row[0].slice(0, -digitCount)
     const topic = JSON.parse(prefix.slice(1, -digitCount)) as string
     targets.push({ topic, partition: numberAt(prefix) })

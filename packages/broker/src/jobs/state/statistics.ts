@@ -315,6 +315,6 @@ function figuresAt(rows: Rows, key: string): Figures {
 
 function cellsIn(value: string): number[] {
   const cells: number[] = []
-  for (const row = new FieldReader(value); row.hasMore; ) cells.push(row.integer())
+  for (const row = new FieldReader(value); row.hasMore;) cells.push(row.integer())
   return cells
 }

@@ -86,7 +86,7 @@ export function firstVersionPart({ rows }: Store, prefix: string): string | unde
 function sectionsUpTo({ rows }: Store, prefix: string, version: number): string[] {
   const sections = [prefix]
   const start = prefix + marker
-  for (let from = start; version > 0 && sections.length < maxSections; ) {
+  for (let from = start; version > 0 && sections.length < maxSections;) {
     const section = rows.first(start, from)?.[0].slice(0, start.length + digitCount)
     if (section === undefined || numberAt(section) > version) break
     sections.push(section)

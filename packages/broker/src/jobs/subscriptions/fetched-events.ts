@@ -79,7 +79,7 @@ function* batchesOf({ records, abortedTransactions }: Fetched) {
   const aborting = new Set<number>()
   for (const batch of splitBatches(Buffer.concat(records ?? []))) {
     const header = readBatchHeader(batch)
-    for (let next = starts.at(-1); next && next.firstOffset <= lastOffsetOf(header); ) {
+    for (let next = starts.at(-1); next && next.firstOffset <= lastOffsetOf(header);) {
       aborting.add(next.producerId)
       starts.pop()
       next = starts.at(-1)
@@ -99,7 +99,7 @@ function* recordsOf(
   const lastOffset = lastOffsetOf(header)
   let previous = header.baseOffset - 1
   try {
-    for (const cursor = openRecords(batch, header); cursor.next(); ) {
+    for (const cursor = openRecords(batch, header); cursor.next();) {
       const offset = header.baseOffset + cursor.offsetDelta
       if (offset <= previous || offset > lastOffset)
         throw new RecordsError('INVALID_RECORD', `a record has the wrong offset ${offset}`)

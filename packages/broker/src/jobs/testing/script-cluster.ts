@@ -86,7 +86,7 @@ export class ScriptCluster {
   /** Lets time pass, and stops at each moment at which a store has work. */
   advance(ms: number): void {
     const { clock } = this
-    for (let leftMs = ms; leftMs > 0; ) {
+    for (let leftMs = ms; leftMs > 0;) {
       const waits = [...this.stores.values()].flatMap(({ store }) => [
         store.nextDueMs - clock.nowMs,
         ...[...store.workers.byId.values()].map(each => each.expiresMs - clock.monotonicMs),

@@ -16,7 +16,7 @@ export function committedRecords(
   { from = log.logStartOffset, to = log.logEndOffset, maxBytes = 1_000_000 } = {},
 ): string[] {
   const found: string[] = []
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const { chunks, nextOffset } = log.read(offset, maxBytes, to, true)
     if (nextOffset === offset) break
     const waiting = [...log.abortedIn(offset, nextOffset)]

@@ -19,7 +19,7 @@ export function parseScript(text: string): Step[] {
   const steps: Step[] = []
   const lines = text.split('\n')
   let preamble = ''
-  for (let at = 0; at < lines.length; ) {
+  for (let at = 0; at < lines.length;) {
     const line = lines[at++] ?? ''
     if (line === '' || line.startsWith('#')) {
       preamble += `${line}\n`

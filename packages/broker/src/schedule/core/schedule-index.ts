@@ -207,7 +207,7 @@ export class ScheduleIndex {
     // Jobs without a due time keep their order.
     for (const entry of first.map(id => ({ id, ...this.get(id) }))) if (entry.dueMs > 0) take(entry)
     for (const name of ['blocked', 'waiting'] as const) {
-      for (let from = start; found.size < count; ) {
+      for (let from = start; found.size < count;) {
         const page = this.list(name, limit, undefined, from)
         page.forEach(take)
         const last = page[limit - 1]

@@ -27,7 +27,7 @@ export function writeAt(
   bytes: Uint8Array,
   flushes: boolean,
 ): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     at += writeSync(descriptor, bytes, at, bytes.length - at, position + at)
   }
   if (flushes) fdatasyncSync(descriptor)

@@ -60,7 +60,7 @@ export function hasIntactCommitsFrom(file: LmdbFile, from: number): boolean {
     return value && checked !== undefined ? { value, checked } : undefined
   }
   const isIntact = unlessCorrupt(() => {
-    for (let sequence = from; ; ) {
+    for (let sequence = from; ;) {
       const next = file.read(tree => tree.range(sequenceKey(sequence)).next())
       if (next.done === true) return true
       const record = new IndexRecord(next.value[1].slice(), file.name)

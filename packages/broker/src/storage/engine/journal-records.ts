@@ -61,7 +61,7 @@ function readJournal(path: string): Omit<StoredJournals, 'paths'> {
   const records: JournalPut[][] = []
   // The latest records follow each other from the start of the file, up to here.
   let next = 0
-  for (let at = bytes.indexOf(marker); at >= 0 && at + headerBytes <= bytes.length; ) {
+  for (let at = bytes.indexOf(marker); at >= 0 && at + headerBytes <= bytes.length;) {
     const end = endOfRecord(bytes, at)
     const isIntact =
       end <= bytes.length &&

@@ -132,7 +132,7 @@ export class TreePage {
   /** In a leaf, the first node at or after `key`. In a branch, the child that may hold `key`. */
   search(key: Uint8Array): number {
     let low = this.isLeaf ? 0 : 1
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1
       const order = this.compare(middle, key)
       if (order === 0) return middle

@@ -16,7 +16,7 @@ export function* mayHaveDeleted(
   /** The part of a step that has been used. */
   let work = 1
   try {
-    for (let [sequence, bytes] = [segment.firstSequence, 0]; ; ) {
+    for (let [sequence, bytes] = [segment.firstSequence, 0]; ;) {
       // Without a live batch the file may be gone, and opening it would create it.
       if (segment.liveCount === 0) return true
       const stored = segments.environment(id).get(sequenceKey(sequence))

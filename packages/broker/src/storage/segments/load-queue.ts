@@ -163,7 +163,7 @@ export class LoadQueue {
       const requestedMs = this.#waiting.peek()?.[1] ?? 0
       let loads: Load[] = []
       // Half of the largest load, so that a reader works while the next task runs.
-      for (let bytes = 0; bytes < loadCost.maxBytes / 2 && this.#waiting.size > 0; ) {
+      for (let bytes = 0; bytes < loadCost.maxBytes / 2 && this.#waiting.size > 0;) {
         const [load] = this.#waiting.shift() as readonly [Load, number]
         bytes += Math.max(load.costBytes, loadCost.placeBytes)
         loads.push(load)

@@ -308,7 +308,7 @@ class Store implements SegmentStore {
     this.setQuiet(this.#isQuiet)
     try {
       // A queued write may have a batch that has been deleted since.
-      for (const { lastItem } = queue; queue.durableItem < lastItem; ) {
+      for (const { lastItem } = queue; queue.durableItem < lastItem;) {
         yield { left: countBefore(queue.nextSegmentId), waitsFor: 'files' }
       }
       const endId = queue.nextSegmentId

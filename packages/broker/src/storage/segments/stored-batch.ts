@@ -32,7 +32,7 @@ export function storedBatches(
 ): Uint8Array[] {
   const chunks: Uint8Array[] = []
   const runs = runsOf(index, rows)
-  for (let i = 0, next = 0; i < rows.length; ) {
+  for (let i = 0, next = 0; i < rows.length;) {
     const appended = index.appended(rows[i] as number)
     if (appended !== undefined) {
       giveTo(owner, appended.bytes)

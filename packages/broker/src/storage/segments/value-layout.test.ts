@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { layOut, type PackableBatch } from './value-layout.ts'
 
@@ -13,9 +13,9 @@ function batchesOf(shapes: readonly (readonly [log: number, bytes: number])[]): 
   }))
 }
 
-test('every batch is at its recorded position, and the values contain nothing else', () => {
+test('every batch is at its recorded position, and the values contain nothing else', async () => {
   const shape = fc.tuple(fc.nat(5), fc.integer({ min: 61, max: 20_000 }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(shape, { maxLength: 200, size: 'max' }), shapes => {
       const batches = batchesOf(shapes)
       const values = layOut(batches)

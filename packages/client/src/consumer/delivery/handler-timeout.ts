@@ -1,6 +1,5 @@
 // Applies `handlerTimeoutMs` to one call of a handler.
 
-import { setMaxListeners } from 'node:events'
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
 
@@ -22,7 +21,6 @@ export async function withHandlerTimeout(
     onTimeout?.(error)
   })
   const cancel = (): void => timer.cancel()
-  setMaxListeners(0, closed)
   closed.addEventListener('abort', cancel)
   try {
     return await Promise.race([call(), promise])

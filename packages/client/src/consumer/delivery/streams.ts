@@ -141,7 +141,7 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
    */
   #trackedResult(value: T): IteratorYieldResult<T> {
     const read = (): T => {
-      if (!this.#hasEntered && !this.#isEnded) this.#task.enter(read)
+      if (!this.#hasEntered && !this.#isEnded) this.#task.enter()
       this.#hasEntered = true
       return value
     }

@@ -18,12 +18,7 @@ import type { SeekEntry } from './topics.ts'
 
 /** The state of a consumer group. */
 export type ConsumerGroupState =
-  | 'Unknown'
-  | 'PreparingRebalance'
-  | 'CompletingRebalance'
-  | 'Stable'
-  | 'Dead'
-  | 'Empty'
+  'Unknown' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead' | 'Empty'
 
 /** A member of a group. */
 export interface MemberDescription {

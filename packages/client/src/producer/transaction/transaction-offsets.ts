@@ -19,9 +19,7 @@ import type { TransactionDriver } from './transaction-driver.ts'
  * `consumer.groupMetadata()`, or a group id.
  */
 export type OffsetsOwner =
-  | { [committerFor](offsets: readonly OffsetToCommit[]): Committer }
-  | ConsumerGroupMetadata
-  | string
+  { [committerFor](offsets: readonly OffsetToCommit[]): Committer } | ConsumerGroupMetadata | string
 
 /**
  * Errors that mean the generation is outdated. The next heartbeat shows whether the member keeps

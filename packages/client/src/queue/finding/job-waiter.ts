@@ -168,7 +168,7 @@ export class JobWaiter<Result> {
     const kind = this.#ids.kindOf(id)
     const wasStored = job.isStored ?? kind === 'stored'
     if ((kind === 'early' && !wasStored) || job.addedAt !== undefined) return
-    for (let isChecked = false; !isChecked; ) {
+    for (let isChecked = false; !isChecked;) {
       await env.clock.sleep(shortPollMs, scope.signal)
       if (!this.#waits.has(follower)) return
       try {

@@ -209,7 +209,7 @@ export class Outbox implements AsyncDisposable {
   async #poll(): Promise<void> {
     const { pollInterval = 200 } = this.#options
     const ends = { signal: this.#closing.signal, closed: this.#core.scope.signal }
-    for (let after = ''; !this.#isClosed; ) {
+    for (let after = ''; !this.#isClosed;) {
       let waitMs = pollInterval
       try {
         const queues = await this.#table.queuesAfter(after)

@@ -8,8 +8,7 @@ import { storeForParent } from './child-errors.ts'
 
 /** Also the form of a child job's error. 0.4.0 has stored only `className`, and no `classes`. */
 export type OlderError =
-  | { readonly error: ErrorFields; readonly className?: string }
-  | { readonly value?: unknown }
+  { readonly error: ErrorFields; readonly className?: string } | { readonly value?: unknown }
 
 const maxValueLength = 2_000
 

@@ -37,7 +37,6 @@ export interface Running {
 const longGraceMs = 30_000
 
 const running = new AsyncLocalStorage<Running>()
-let runningCount = 0
 /** By owner: resolves when its functions that have timed out have ended, or had their time. */
 const abandoned = new WeakMap<object, Promise<unknown>>()
 
@@ -91,7 +90,6 @@ export async function callStep(
   const timeoutMs = options?.timeout
   let timer: ReturnType<Clock['setTimer']> | undefined
   let onEnd: (() => void) | undefined
-  runningCount += 1
   try {
     return await new Promise((resolve, reject) => {
       if (timeoutMs !== undefined) {
@@ -106,7 +104,6 @@ export async function callStep(
             owner,
             Promise.all([abandoned.get(owner), promise.then(() => limit.cancel())]),
           )
-          runningCount += 1
           reject(error)
           controller.abort(error)
         })
@@ -119,7 +116,6 @@ export async function callStep(
       Promise.resolve(running.run(step, work, context))
         .then(end, reject)
         .then(() => {
-          if (step.abandonedBy !== undefined && --runningCount === 0) running.disable()
           step.abandonedBy = undefined
           onEnd?.()
         })
@@ -127,7 +123,5 @@ export async function callStep(
   } finally {
     step.owner = undefined
     timer?.cancel()
-    // Before Node.js 24, an AsyncLocalStorage that is enabled slows every promise of the process.
-    if (--runningCount === 0) running.disable()
   }
 }

@@ -84,7 +84,7 @@ export class Groups {
    * so it is repeated until the rules have stayed the same.
    */
   async #spread(group: string): Promise<void> {
-    for (let copied: string | undefined; ; ) {
+    for (let copied: string | undefined; ;) {
       const { items } = await this.#leaders.query(0, { op: 'groups', group, limit: 1 })
       const rules = items[0]?.rules ?? {}
       if (JSON.stringify(rules) === copied) return

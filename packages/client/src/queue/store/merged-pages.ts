@@ -49,7 +49,7 @@ async function mergedPage<Item extends { readonly cursor: string }>(
     return { fetch, items: [], position: positions[i] ?? 0, afterItems: 1 }
   })
   const items: Item[] = []
-  for (let rounds = 0; items.length < limit; ) {
+  for (let rounds = 0; items.length < limit;) {
     const empty = readings.filter(({ items, position }) => items.length === 0 && position !== 1)
     if (empty.length > 0) {
       if (++rounds > maxRounds) break

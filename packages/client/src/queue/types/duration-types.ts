@@ -5,17 +5,14 @@ type LongUnit = 'millisecond' | 'sec' | 'second' | 'min' | 'minute' | 'hr' | 'ho
 
 /** A number of ms, or a text such as `500ms`, `30s`, `5m`, `1h30m` or `2 days`. */
 export type Duration =
-  | number
-  | `${number}${Unit}`
-  | `${number}${'w' | 'd' | 'h' | 'm'}${number}${'d' | 'h' | 'm' | 's'}`
+  number | `${number}${Unit}` | `${number}${'w' | 'd' | 'h' | 'm'}${number}${'d' | 'h' | 'm' | 's'}`
 
 /**
  * A method has the type parameter `Form`, which is never inferred. So a call gets its default and
  * accepts a `Duration`, while `Parameters<>` and a test double get its constraint, and a number.
  */
 export type DurationIn<Form extends string> =
-  | number
-  | ({ readonly text: Duration } & { readonly [other: string]: number })[Form]
+  number | ({ readonly text: Duration } & { readonly [other: string]: number })[Form]
 
 export type DurationName =
   | 'age'

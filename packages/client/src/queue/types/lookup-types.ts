@@ -19,14 +19,7 @@ import type {
  * The last three states are final, unless the job is retried.
  */
 export type JobState =
-  | 'waiting'
-  | 'active'
-  | 'delayed'
-  | 'blocked'
-  | 'suspended'
-  | 'completed'
-  | 'dead'
-  | 'cancelled'
+  'waiting' | 'active' | 'delayed' | 'blocked' | 'suspended' | 'completed' | 'dead' | 'cancelled'
 
 /** A job as `Queue.getJobs` lists it. */
 export interface JobInfo<Data = unknown, Result = unknown> extends StoredJob<Data> {

@@ -29,8 +29,7 @@ export interface ShareHeartbeatResult {
 }
 
 export type NextHeartbeat =
-  | { readonly kind: 'fail' }
-  | { readonly kind: 'wait' | 'findCoordinator'; readonly waitMs: number }
+  { readonly kind: 'fail' } | { readonly kind: 'wait' | 'findCoordinator'; readonly waitMs: number }
 
 export class ShareMembership {
   readonly #backoff: Backoff

@@ -8,8 +8,7 @@ import type { Plan, Step } from '../core/events.ts'
 
 /** A server of `node:http`, `node:https` or `node:net`, or a function that closes one. */
 export type ClosableServer =
-  | { readonly listening: boolean; close(callback: () => void): unknown }
-  | (() => unknown)
+  { readonly listening: boolean; close(callback: () => void): unknown } | (() => unknown)
 
 /** Options of `ServiceBroker.closeOnSignal`. */
 export interface CloseOnSignalOptions {

@@ -10,7 +10,7 @@ import type { CloseOnSignalOptions } from './close-options.ts'
 import { Http2Sessions } from './http2-sessions.ts'
 
 type AnyServer = Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>
-type Accepted = Socket & { readonly server?: AnyServer; readonly parser?: unknown }
+type Accepted = Socket & { readonly server: AnyServer; readonly parser?: unknown }
 
 /** How often a closing HTTP server drops its idle keep-alive connections, in ms. */
 const idleCheckMs = 50
@@ -41,7 +41,7 @@ export class HttpServers implements Disposable {
   readonly #sessions = new Map<object | undefined, Http2Sessions>()
   #wasCut = false
   readonly #listeners = Object.entries({
-    'net.server.socket': (event: unknown) => this.#onSocket((event as { socket: Socket }).socket),
+    'net.server.socket': (event: unknown) => this.#onSocket((event as { socket: Accepted }).socket),
     'http.server.request.start': (event: unknown) => this.#onRequest(event as never),
     // Next.js accepts requests before it runs the application's code.
     'http.server.response.finish': (event: unknown) => this.#add(Object(event).server),
@@ -157,7 +157,7 @@ export class HttpServers implements Disposable {
     const requests = responses.length - streaming + unknown + ofHttp2
     const streams = Math.max(streaming, sockets.length - requests)
     // A connection may be older than this object.
-    sockets.push(...responses.flatMap(({ socket }) => socket ?? []))
+    sockets.push(...responses.flatMap(({ socket }) => (socket as Accepted | null) ?? []))
     return { sockets, requests, streams }
   }
 

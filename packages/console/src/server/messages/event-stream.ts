@@ -2,7 +2,7 @@
 // browser is ready to receive it.
 
 import { Buffer } from 'node:buffer'
-import type { UnderlyingSource } from 'node:stream/web'
+import type { UnderlyingDefaultSource } from 'node:stream/web'
 import { type Clock, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
 import { failureOf } from '@klamm/cluster/http/json-api'
 import type { TailEvent } from './tail.ts'
@@ -42,7 +42,7 @@ export function eventStream(options: EventStream): ReadableStream<Uint8Array> {
     name: 'failure',
     data: { error: { code: 'CLOSED', message: 'the session has ended' } },
   }
-  const source: UnderlyingSource<Uint8Array> = {
+  const source: UnderlyingDefaultSource<Uint8Array> = {
     start(controller) {
       const { signal } = deadline
       const end = (): void => {

@@ -19,7 +19,7 @@ const safeExtensions = [-1, 0]
  * a string. Throws if the input is invalid.
  */
 export function msgpackAsJson(bytes: Buffer): string | undefined {
-  for (let at = 0; at < bytes.length; ) at = skipToken(bytes, at)
+  for (let at = 0; at < bytes.length;) at = skipToken(bytes, at)
   // Copy the bytes first, because msgpackr adds a `dataView` property to the buffer that it is
   // given. The binary values that msgpackr returns also share memory with that buffer.
   const data: unknown = new Unpackr({ useRecords: false }).unpack(Buffer.from(bytes))

@@ -25,7 +25,7 @@ export async function withTimeLimit<T>(
   signal?: AbortSignal,
 ): Promise<T | undefined> {
   const deadlineMs = clock.monotonicMs() + maxWaitMs
-  for (let attempts = 0; attempts < maxAttempts; ) {
+  for (let attempts = 0; attempts < maxAttempts;) {
     const startMs = clock.monotonicMs()
     const untilMs = pausedUntilMs.get(clock) ?? startMs
     if (untilMs > startMs) {

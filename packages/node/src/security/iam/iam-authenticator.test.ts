@@ -1,7 +1,7 @@
 // The messages and tokens that IAM authentication accepts, and the listeners that may use it.
 
 import { silentLogger } from '@klamm/base/env'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { checkedListeners } from '../../config/listeners.ts'
 import { httpRequestOf, iamMessageOf, iamTokenOf, signConnect } from './connect-request.ts'

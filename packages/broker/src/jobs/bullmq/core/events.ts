@@ -43,7 +43,7 @@ export function saveEvents(store: Store): string {
   const all = pendingOf(store).events
   if (all.length > 0) {
     events.ms = Math.max(events.ms, store.nowMs)
-    for (let from = 0; from < all.length; ) {
+    for (let from = 0; from < all.length;) {
       let [to, length] = [from, 0]
       while (to < all.length && to - from < maxRow.events && length < maxRow.length) {
         length += lengthOf(all[to++] as string[])

@@ -120,9 +120,7 @@ export interface RemovalMessage {
 }
 
 export type BullmqMessage =
-  | ChildMessage
-  | RemovalMessage
-  | { readonly is: 'flow'; readonly nodes: readonly BullmqNode[] }
+  ChildMessage | RemovalMessage | { readonly is: 'flow'; readonly nodes: readonly BullmqNode[] }
 
 /** What a leader keeps in memory. */
 export interface BullmqPending {

@@ -119,7 +119,7 @@ test('the logged changes, and the rows logged again in parts, give the same tabl
     applyChanges(follower.tree, leader.set(`k${i % 1_100}é`, 'ü'.repeat(i % 90)))
   }
   const rows = new Rows(leader.tree)
-  for (let key: string | undefined = ''; key !== undefined; ) {
+  for (let key: string | undefined = ''; key !== undefined;) {
     key = rows.relog(key, 5_000)
     applyChanges(late.tree, rows.takeChanges())
   }

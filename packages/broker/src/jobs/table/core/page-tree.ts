@@ -332,13 +332,13 @@ export class PageTree implements PageOwner {
 
   #prune(key: Bound): void {
     const path = this.#pathTo(key)
-    for (let page = path.pop() as Page; page.count === 0 && path.length > 0; ) {
+    for (let page = path.pop() as Page; page.count === 0 && path.length > 0;) {
       this.#drop(page)
       page = path.pop() as Page
       page.remove(rowOf(page, key))
       this.#noteChange(page)
     }
-    for (let root = this.#page(this.#root); !root.isLeaf && root.count === 1; ) {
+    for (let root = this.#page(this.#root); !root.isLeaf && root.count === 1;) {
       this.#drop(root)
       root = this.#child(root, 0)
       this.#root = root.name

@@ -261,7 +261,7 @@ export class Page implements CachedPage {
     const starts = this.#starts
     target.array[0] = this.isLeaf ? leafMark : innerMark
     let end = 1
-    for (let row = this.#first; row < starts.length; ) {
+    for (let row = this.#first; row < starts.length;) {
       const from = starts[row] as number
       let length = 0
       while (row < starts.length && starts[row] === from + length) {

@@ -133,7 +133,7 @@ export class Rows {
 
 export function applyChanges(tree: PageTree, changes: Uint8Array): void {
   const source = bytesOf(changes)
-  for (let at = 0; at < changes.length; ) {
+  for (let at = 0; at < changes.length;) {
     const valueAt = lineEnd(changes, at) + 1
     const valueEnd = lineEnd(changes, valueAt)
     tree.change(source, at, valueAt - 1 - at, valueEnd - valueAt)
@@ -155,7 +155,7 @@ export function visitCurrentRows(
 ): number {
   const { array } = changes
   let at = from
-  for (let goesOn = true; goesOn && at < to && at < array.length; ) {
+  for (let goesOn = true; goesOn && at < to && at < array.length;) {
     const valueAt = lineEnd(array, at) + 1
     const valueEnd = lineEnd(array, valueAt)
     const row = valueEnd > valueAt && tree.match(changes, at, valueAt - 1 - at, valueEnd - valueAt)

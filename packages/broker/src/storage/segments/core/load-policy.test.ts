@@ -29,7 +29,7 @@ test('the policy for loads', () => {
     const [offset, hasMissed] = [command.number('at'), command.name === 'miss']
     const state = command.boolean('page') ? 'page' : 'loading'
     const lines: string[] = []
-    for (let spareBytes = command.number('spare', 1e6); ; ) {
+    for (let spareBytes = command.number('spare', 1e6); ;) {
       const next = nextLoad({ offset, endOffset, maxBytes, hasMissed, loads, spareBytes })
       if (next === undefined) return lines.join('\n') || 'nothing'
       const { fromOffset: from, evicted, isReduced } = next

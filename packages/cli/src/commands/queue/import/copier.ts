@@ -114,7 +114,7 @@ export class Copier implements AsyncDisposable {
     let sending: Promise<void> | undefined
     for (const list of lists) {
       const state = list === 'paused' ? 'wait' : list
-      for (let [start, step] = [0, firstStepJobs]; start < counts[list]; ) {
+      for (let [start, step] = [0, firstStepJobs]; start < counts[list];) {
         const end = Math.min(start + step, counts[list])
         const ids = await queue.ids(list, start, end)
         let length = 1

@@ -8,11 +8,7 @@ import { cooperativeSticky, sticky } from './sticky.ts'
 
 /** The name of a built-in assignor. */
 export type AssignorName =
-  | 'range'
-  | 'roundrobin'
-  | 'sticky'
-  | 'cooperative-sticky'
-  | 'RoundRobinAssigner'
+  'range' | 'roundrobin' | 'sticky' | 'cooperative-sticky' | 'RoundRobinAssigner'
 
 const builtIn: ReadonlyMap<string, Assignor> = new Map(
   [range, roundRobin, sticky, cooperativeSticky, kafkaJsRoundRobin].map(each => [each.name, each]),

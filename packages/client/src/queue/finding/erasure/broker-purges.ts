@@ -30,7 +30,7 @@ export async function purgeBrokers(call: EraseCall, purges: readonly Purge[]): P
   const { signal } = call.options
   let workedMs = call.nowMs
   // A broker that is done may copy a replica from one that is not. The next round shows that.
-  for (let wasDone = false; ; ) {
+  for (let wasDone = false; ;) {
     const { brokers } = await describeCluster(call.core, { includeFenced: true, signal })
     const polled = await Promise.all(
       brokers.flatMap(broker => purges.map(each => poll(call, broker, each))),

@@ -104,7 +104,7 @@ export class Erasure {
   /** Waits for queues that do not answer, and names them if they stay silent. */
   async #links(): Promise<QueueLinks> {
     const call = this.#call
-    for (const endMs = call.nowMs + Math.min(downMs, call.leftMs / 4); ; ) {
+    for (const endMs = call.nowMs + Math.min(downMs, call.leftMs / 4); ;) {
       const links = await findLinks(call, this.#store.leaders.topic)
       const { silent } = links
       if (silent.length === 0 || call.hasAwaitedSilent || call.nowMs >= endMs) {

@@ -21,7 +21,7 @@ export async function followRelated(
   erase: OnChild,
 ): Promise<void> {
   await leaders.each(async partition => {
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const page = await leaders.query(partition, { op: 'related', ...erased, after })
       if (page.length === 0) return
       after = page.at(-1)?.key
@@ -86,7 +86,7 @@ async function findJobs(
   const found: DescribedJob[] = []
   try {
     await leaders.each(async partition => {
-      for (let ids = rows.map(({ id }) => id); ids.length > 0; ) {
+      for (let ids = rows.map(({ id }) => id); ids.length > 0;) {
         const jobs = await leaders.query(partition, { op: 'find', ids })
         found.push(...jobs.filter(job => job !== null))
         ids = ids.slice(jobs.length)

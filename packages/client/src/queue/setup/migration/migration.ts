@@ -110,7 +110,7 @@ async function finish(context: QueueContext): Promise<boolean> {
 function finishLater(context: QueueContext): void {
   const { env, scope } = context.core
   scope.spawn('finishing the migration of a queue', async signal => {
-    for (let isFinished = false; !isFinished; ) {
+    for (let isFinished = false; !isFinished;) {
       await (env.clock.background ?? env.clock).sleep(retryMs, signal)
       try {
         using leaders = await leadersOf(context)
@@ -139,7 +139,7 @@ async function sourcesOf(context: QueueContext) {
 /** A leader answers no request until it has finished step 2. */
 async function whenServed<T>({ core, name }: QueueContext, ask: () => Promise<T>): Promise<T> {
   const { clock } = core.env
-  for (const endMs = clock.monotonicMs() + takeOverMs; ; ) {
+  for (const endMs = clock.monotonicMs() + takeOverMs; ;) {
     try {
       return await ask()
     } catch (cause) {

@@ -161,7 +161,7 @@ export class ThreadPool implements AsyncDisposable {
     run.onStopping = transient(() => post({ type: 'stop' }))
     if (run.isStopping) run.onStopping()
     signal.addEventListener('abort', onAbort)
-    const options = { name: 'run', transferList: [port2], signal: terminate.signal }
+    const options = { name: 'run', transferList: [port2] as never, signal: terminate.signal }
     const failure = await pool.run(this.#task(run, port2, post), options).then(
       () => new Error('the thread sent no result'),
       (error: unknown) => error,

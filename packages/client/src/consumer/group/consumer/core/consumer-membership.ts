@@ -19,13 +19,7 @@ import { Reconciliation } from './reconciliation.ts'
 
 /** The state `left` is final. A member in the state `failed` can do nothing but leave the group. */
 export type ConsumerMemberState =
-  | 'idle'
-  | 'joining'
-  | 'reconciling'
-  | 'stable'
-  | 'leaving'
-  | 'left'
-  | 'failed'
+  'idle' | 'joining' | 'reconciling' | 'stable' | 'leaving' | 'left' | 'failed'
 
 const joinEpoch = 0
 const leaveEpoch = -1
