@@ -33,8 +33,7 @@ const definitionTypes = { name: 'definitions.d', test: /client[\\/]src[\\/]defin
 
 /** The plugin generates nothing, but its other generators would need a tsconfig. */
 const onlyBundling = {
-  dtsInput: true,
-  emitDtsOnly: true,
+  dtsOnly: true,
   tsconfig: false,
   generator: 'oxc',
 } as const

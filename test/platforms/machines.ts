@@ -13,7 +13,7 @@ export async function onArm64(cwd: string): Promise<void> {
   await installApplication(cwd, ['--cpu=arm64'])
   const qemu = pathOf('qemu', 'usr/bin/qemu-aarch64-static')
   const command = [qemu, '-L', pathOf('qemu', 'usr/aarch64-linux-gnu')]
-  const binary = pathOf('node-24.24.0-arm64', 'bin/node')
+  const binary = pathOf('node-26.15.1-arm64', 'bin/node')
   const env = { TMPDIR: cwd }
   const node: Node = (...args) => attempt([...command, binary, ...args], { cwd, env })
   check(node('-p', 'process.arch'), /^arm64$/m)
@@ -38,10 +38,12 @@ export async function onMusl(root: string): Promise<void> {
   // Process 1 cannot kill itself, so it only starts the program.
   const init = `const [file, ...args] = process.argv.slice(1)
     process.exit(child_process.spawnSync(file, args, { stdio: 'inherit' }).status ?? 1)`
+  // The package would refuse this Node. The addons use Node-API, so they are those of Node 26.
+  const pretend = `Object.defineProperty(process.versions, 'node', { value: '26.0.0' })`
+  writeFileSync(join(root, 'app/as-node-26.cjs'), pretend)
+  const env = { PATH: process.env.PATH, NODE_OPTIONS: '--require=/app/as-node-26.cjs' }
   const node: Node = (...args) =>
-    attempt([...container, '--wd=/app', binary, '-e', init, binary, ...args], {
-      env: { PATH: process.env.PATH },
-    })
+    attempt([...container, '--wd=/app', binary, '-e', init, binary, ...args], { env })
   smoke(node)
 
   // As Alpine's gcompat does, offer glibc's libraries by name.
@@ -75,7 +77,7 @@ export async function onWindows(directory: string): Promise<void> {
   run(['ld', '-m', 'i386pep', '--dll', '--entry=0', '-o', library, 'random.def'], {
     cwd: directory,
   })
-  const binary = pathOf('node-22.24.0-windows', 'bin/node.exe')
+  const binary = pathOf('node-26.15.0-windows', 'bin/node.exe')
   const node: Node = (...args) => attempt(['wine', binary, ...args], { cwd, env })
   check(node('-p', 'process.platform'), /^win32/m)
   firstJob(node)
@@ -84,7 +86,7 @@ export async function onWindows(directory: string): Promise<void> {
 
   // What npm does for `npm start` in a clone. Wine 8 takes `&&` for `&`, so more output follows.
   const { scripts } = JSON.parse(readFile('package.json'))
-  const WINEPATH = `Z:${pathOf('node-22.24.0-windows', 'bin')}`
+  const WINEPATH = `Z:${pathOf('node-26.15.0-windows', 'bin')}`
   const options = { cwd: repositoryRoot, env: { ...env, WINEPATH } }
   const start = attempt(['wine', 'cmd', '/d', '/s', '/c', scripts.start], options)
   assert.match(start.output, /^A clone of Klamm .* use WSL/)

@@ -18,10 +18,10 @@ const namespaces = {
 }
 
 export const needs = {
-  arm64: { downloads: ['qemu', 'node-24.24.0-arm64'], probes: {} },
+  arm64: { downloads: ['qemu', 'node-26.15.1-arm64'], probes: {} },
   musl: { downloads: ['musl-trixie', 'node-24.19.0-musl'], probes: namespaces },
   windows: {
-    downloads: ['node-22.24.0-windows'],
+    downloads: ['node-26.15.0-windows'],
     probes: { 'Wine (wine)': ['wine', '--version'], 'binutils (ld)': ['ld', '-V'] },
   },
   image: {
