@@ -36,7 +36,7 @@ struct settings {
 static struct settings healthy;
 static volatile struct settings *settings = &healthy;
 
-__attribute__((constructor)) static void init(void) {
+[[gnu::constructor]] static void init(void) {
   const char *file = getenv("HOST_FAULTS_FILE");
   int fd = file ? syscall(SYS_openat, AT_FDCWD, file, O_RDWR | O_CLOEXEC, 0) : -1;
   void *mapped = mmap(NULL, sizeof healthy, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -48,8 +48,8 @@ __attribute__((constructor)) static void init(void) {
 }
 
 #define REAL(name) \
-  static __typeof__(&name) real; \
-  if (!real) real = (__typeof__(&name)) dlsym(RTLD_NEXT, #name)
+  static typeof(&name) real; \
+  if (!real) real = (typeof(&name)) dlsym(RTLD_NEXT, #name)
 
 static int is_due(enum step step, const char *path) {
   if (settings->step != step || !strstr(path, (const char *) settings->path_part)) return 0;

@@ -34,7 +34,7 @@ static char root[PATH_MAX];
 static size_t root_bytes;
 static uint64_t last_number;
 
-__attribute__((constructor)) static void begin(void) {
+[[gnu::constructor]] static void begin(void) {
   const char *file = getenv("RECORD_FILE"), *below = getenv("RECORD_ROOT");
   if (!file || !below || !realpath(below, root)) return;
   root_bytes = strlen(root);
@@ -44,8 +44,8 @@ __attribute__((constructor)) static void begin(void) {
 }
 
 #define REAL(name) \
-  static __typeof__(&name) real; \
-  if (!real) real = (__typeof__(&name)) dlsym(RTLD_NEXT, #name)
+  static typeof(&name) real; \
+  if (!real) real = (typeof(&name)) dlsym(RTLD_NEXT, #name)
 
 static int is_below(const char *path) {
   if (record_fd < 0 || strncmp(path, root, root_bytes) != 0) return 0;

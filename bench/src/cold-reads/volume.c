@@ -60,7 +60,7 @@ static size_t load_count, load_capacity;
 // From then on nothing is on its way, so a read of cached pages needs no lock.
 static _Atomic int64_t last_arrival_ns;
 
-__attribute__((constructor)) static void map_control(void) {
+[[gnu::constructor]] static void map_control(void) {
   const char *path = getenv("KLAMM_BENCH_VOLUME");
   int file = path == NULL ? -1 : open(path, O_RDWR);
   void *map = mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
@@ -214,7 +214,7 @@ static int after_advice(int fd, int64_t at, int64_t length, int result, int64_t 
 
 // Calls glibc's function, and returns `ending`, which can use its `result` and `bytes`.
 #define WRAP(name, arguments, ending)                             \
-  static __typeof__(name) *next;                                  \
+  static typeof(name) *next;                                      \
   if (next == NULL) next = dlsym(RTLD_NEXT, #name);               \
   if (control == NULL || !control->is_on) return next arguments;  \
   int64_t before = bytes_from_disk();                             \

@@ -23,7 +23,7 @@ export class Volume {
   /** Compiles the model into `directory`. It starts switched off. */
   static build(directory: string): Volume {
     const [library, control] = [join(directory, 'volume.so'), join(directory, 'volume.control')]
-    const flags = ['-shared', '-fPIC', '-O2', '-U_FORTIFY_SOURCE']
+    const flags = ['-std=gnu23', '-shared', '-fPIC', '-O2', '-U_FORTIFY_SOURCE']
     execFileSync('cc', [...flags, '-o', library, join(import.meta.dirname, 'volume.c'), '-ldl'])
     writeFileSync(control, new BigInt64Array(3))
     return new Volume(library, control)

@@ -13,16 +13,19 @@ import { currentRedis, jetStream, rabbitMq } from '../queues/replicated-servers.
 /** Each check throws or rejects if what it names is unavailable. */
 type Checks = Readonly<Record<string, () => unknown>>
 
-const runs = (file: string, flag: string) => () => execFileSync(file, [flag], { stdio: 'ignore' })
+const runs =
+  (file: string, ...args: string[]) =>
+  () =>
+    execFileSync(file, args, { stdio: 'ignore' })
 const queueClients: Checks = { "the queues' npm packages": () => installPeers() }
 
 const needs = {
   kafka: {
-    'a JDK, 17 or newer': runs('javac', '-version'),
+    'a JDK, 25 or newer': runs('javac', '--release', '25', '-version'),
     'Apache Kafka, from Maven or KAFKA_HOME': () => kafka.install(),
     kcat: runs('kcat', '-V'),
   },
-  cc: { 'a C compiler': runs('cc', '--version') },
+  cc: { 'a C compiler': runs('cc', '-std=gnu23', '-fsyntax-only', '-xc', '/dev/null') },
   openssl: { openssl: runs('openssl', 'version') },
   confluent: { "Confluent's client, built with make, C++ and Python": installConfluent },
   'single queues': {

@@ -8,7 +8,7 @@ import { writeFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { nats, natsServerModule } from '../against/systems/nats.ts'
+import { nats, natsServerModule, natsVersion } from '../against/systems/nats.ts'
 import { redis } from '../against/systems/redis.ts'
 import { type Command, portsPerBroker, type System } from '../against/systems/system.ts'
 
@@ -39,12 +39,12 @@ export const currentRedis: System = {
   plan: planWithProgram(redis, join(prefixOf('redis'), 'bin/redis-server')),
 }
 
-const natsServer = join(prefixOf('nats'), 'bin/nats-server')
+const natsServer = join(prefixOf(`nats-${natsVersion}`), 'bin/nats-server')
 
 export const jetStream: System = {
   name: 'jetstream',
   async install() {
-    const env = { ...process.env, GOBIN: join(prefixOf('nats'), 'bin') }
+    const env = { ...process.env, GOBIN: join(prefixOf(`nats-${natsVersion}`), 'bin') }
     if (!existsSync(natsServer)) await run('go', ['install', natsServerModule], { env })
     const { stdout } = await run(natsServer, ['--version'])
     return `NATS JetStream ${stdout.trim().split('v').at(-1)}`

@@ -3,9 +3,12 @@
 import { existsSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { execute } from '@klamm/base/fixture'
+import { javacFlags } from '../interop/applications/jvm.ts'
 import { installLibrdkafka } from '../interop/librdkafka.ts'
+import { installPythonPackage } from '../interop/python.ts'
 
 const cache = join(import.meta.dirname, '../../../.cache/find-bugs')
+const jdbcVersion = '42.7.15'
 
 async function installed(name: string, command: (target: string) => string[]): Promise<string> {
   const target = join(cache, name)
@@ -17,19 +20,19 @@ async function installed(name: string, command: (target: string) => string[]): P
 export async function commandOf(file: string): Promise<string[]> {
   const path = join(import.meta.dirname, 'services', file)
   if (file.endsWith('.py')) {
-    const pip = ['python3', '-m', 'pip', 'install', 'psycopg[binary]==3.2.10', '--target']
     const paths = [
       (await installLibrdkafka()).PYTHONPATH,
-      await installed('py', to => [...pip, to]),
+      await installPythonPackage('psycopg[binary]==3.3.11'),
     ]
     return ['env', `PYTHONPATH=${paths.join(':')}`, 'python3', path]
   }
   if (file.endsWith('.java')) {
     if (!process.env.KAFKA_HOME) throw new Error(`${file} needs Kafka's jars: set KAFKA_HOME`)
-    const maven = ['mvn', '-q', 'dependency:copy', '-Dartifact=org.postgresql:postgresql:42.7.7']
-    const own = await installed('java', to => [...maven, `-DoutputDirectory=${to}`])
+    const driver = `org.postgresql:postgresql:${jdbcVersion}`
+    const maven = ['mvn', '-q', 'dependency:copy', `-Dartifact=${driver}`]
+    const own = await installed(`java-${jdbcVersion}`, to => [...maven, `-DoutputDirectory=${to}`])
     const classes = `${own}:${own}/*:${process.env.KAFKA_HOME}/libs/*`
-    await execute('javac', ['-proc:none', '-cp', classes, '-d', own, path])
+    await execute('javac', [...javacFlags, '-cp', classes, '-d', own, path])
     return ['java', '-XX:TieredStopAtLevel=1', '-cp', classes, basename(file, '.java')]
   }
   // Without it, each restart spends seconds on Klamm's TypeScript, which a user gets as a bundle.

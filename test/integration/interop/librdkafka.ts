@@ -1,13 +1,12 @@
 // Runs Python programs on a current librdkafka, because kcat's version lacks KIP-848 and share
 // groups.
 
-import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { spawn } from '@klamm/base/fixture'
-import { run } from './applications/jvm.ts'
 import { kip848 } from './client.ts'
 import { groupStory } from './group-story.ts'
 import { memberOf } from './mortal.ts'
+import { installPythonPackage } from './python.ts'
 import type { Site } from './site.ts'
 
 const version = '2.16.2'
@@ -17,11 +16,7 @@ const version = '2.16.2'
  * to find it. `extras` is a list such as `[avro]`.
  */
 export async function installLibrdkafka(extras = ''): Promise<{ readonly PYTHONPATH: string }> {
-  const confluentKafka = `confluent-kafka${extras}==${version}`
-  const target = join(import.meta.dirname, '../../../.cache', confluentKafka)
-  const install = ['-m', 'pip', 'install', '--quiet', '--target', target, confluentKafka]
-  if (!existsSync(target)) await run('python3', install)
-  return { PYTHONPATH: target }
+  return { PYTHONPATH: await installPythonPackage(`confluent-kafka${extras}==${version}`) }
 }
 
 /** Members on librdkafka and on @klamm/client join, leave and crash in one KIP-848 group. */

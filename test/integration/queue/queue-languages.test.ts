@@ -8,7 +8,7 @@ import { execute, spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { readFile } from '../../../scripts/repository.ts'
-import { fetchJars, javaFlags, run } from '../interop/applications/jvm.ts'
+import { fetchJars, javacFlags, javaFlags, run } from '../interop/applications/jvm.ts'
 import { installLibrdkafka } from '../interop/librdkafka.ts'
 import { testCluster } from '../test-cluster.ts'
 
@@ -42,12 +42,7 @@ async function pagePrograms(language: string, brokers: readonly string[]) {
   let [file, argsOf] = ['python3', (name: string) => [`${name.toLowerCase()}.py`]]
   if (language === 'java') {
     const classPath = ['-cp', [join(await fetchJars(), '*'), cwd].join(delimiter)]
-    await run('javac', [
-      ...javaFlags.map(flag => `-J${flag}`),
-      '-proc:none',
-      ...classPath,
-      ...files,
-    ])
+    await run('javac', [...javacFlags, ...classPath, ...files])
     file = 'java'
     argsOf = name => [
       ...javaFlags,

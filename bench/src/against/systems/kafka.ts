@@ -37,7 +37,7 @@ export const kafka: System = {
       // A failed download must not look like an installation.
       const partial = `${libraries}.partial`
       await mkdir(partial, { recursive: true })
-      const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${partial}`]
+      const copy = ['validate', 'dependency:copy-dependencies', `-DoutputDirectory=${partial}`]
       await run('mvn', ['-q', '-B', '-f', pom, ...copy])
       await rename(partial, libraries)
     }

@@ -10,9 +10,11 @@ import { promisify } from 'node:util'
 import { type ClusterPlan, portsPerBroker, type Shape, type System } from './system.ts'
 
 const run = promisify(execFile)
-const programs = fileURLToPath(new URL('../../../node_modules/.cache/nats', import.meta.url))
+export const natsVersion = '2.15.4'
+const cache = `../../../node_modules/.cache/nats-${natsVersion}`
+const programs = fileURLToPath(new URL(cache, import.meta.url))
 
-export const natsServerModule = 'github.com/nats-io/nats-server/v2@v2.15.3'
+export const natsServerModule = `github.com/nats-io/nats-server/v2@v${natsVersion}`
 
 const modules = {
   'nats-server': natsServerModule,

@@ -1,9 +1,9 @@
 // Kafka's command-line tools with AWS's Java library, using both IAM mechanisms.
 
 import assert from 'node:assert/strict'
-import { existsSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { javaFlags, run } from '../../interop/applications/jvm.ts'
+import { downloadJars, jarsDirectory, javaFlags } from '../../interop/applications/jvm.ts'
 import { guestCredentials } from '../guard.ts'
 import { type Context, isInstalled, runTool, type Scenario, waitFor } from './scenario.ts'
 
@@ -22,17 +22,14 @@ const mechanisms = {
   ],
 }
 
-/**
- * Downloads the jars into `libs` if it does not exist. Resolves with the scenario, or with a
- * message that names a missing prerequisite.
- */
-export async function javaTools(libs: string): Promise<Scenario | string> {
+/** Downloads the jars once. Resolves with the scenario, or with the missing prerequisite. */
+export async function javaTools(): Promise<Scenario | string> {
   if (!isInstalled('java')) return 'java is not installed'
+  const pom = join(import.meta.dirname, 'pom.xml')
+  const libs = jarsDirectory('interop-aws-jars', pom)
   if (!existsSync(libs)) {
     if (!isInstalled('mvn')) return 'Maven (mvn) is needed to download the jars'
-    const pom = ['-q', '-B', '-f', join(import.meta.dirname, 'pom.xml')]
-    await run('mvn', [...pom, 'dependency:copy-dependencies', `-DoutputDirectory=${libs}.part`])
-    renameSync(`${libs}.part`, libs)
+    await downloadJars(pom, libs)
   }
   return context => scenario(context, libs)
 }

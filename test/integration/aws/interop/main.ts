@@ -42,7 +42,7 @@ const options = new Command('interop:aws')
   .opts<Options>()
 
 const prepare = {
-  java: () => javaTools(join(cache, 'interop-aws-jars')),
+  java: javaTools,
   cli: () => awsCli(options.aws),
   opentofu: () => openTofu(options.opentofu),
 }

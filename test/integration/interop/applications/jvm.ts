@@ -1,8 +1,17 @@
 // Runs Java programs with small heaps, each with a properties file and a log file.
 
 import type { ChildProcess } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
-import { closeSync, existsSync, openSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { spawn } from '@klamm/base/fixture'
 import { eventually } from '../../eventually.ts'
@@ -13,6 +22,7 @@ export type Properties = Readonly<Record<string, string | number | boolean>>
 const progressLimitMs = 300_000
 
 export const javaFlags = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx384m']
+export const javacFlags = [...javaFlags.map(flag => `-J${flag}`), '--release', '25', '-proc:none']
 
 export class Jvms implements AsyncDisposable {
   /** The directory for properties files, log files, compiled classes and state. */
@@ -28,7 +38,7 @@ export class Jvms implements AsyncDisposable {
   /** Compiles a source file of this folder. */
   async compile(file: string): Promise<void> {
     const output = ['-d', join(this.directory, 'classes'), join(import.meta.dirname, file)]
-    await run('javac', [...javaFlags.map(flag => `-J${flag}`), '-cp', this.#classPath, ...output])
+    await run('javac', [...javacFlags, '-cp', this.#classPath, ...output])
   }
 
   /**
@@ -84,11 +94,29 @@ function hasExited(child: ChildProcess): boolean {
 /** Downloads Kafka's jars with Maven, once, and resolves with their directory. */
 export async function fetchJars(withMirrorMaker = false): Promise<string> {
   const profile = withMirrorMaker ? ['-Pmirror'] : []
-  const libs = join(import.meta.dirname, '../../../../.cache', `interop-jars${profile.length}`)
-  if (existsSync(libs)) return libs
-  const pom = ['-q', '-B', '-f', join(import.meta.dirname, 'pom.xml'), ...profile]
-  await run('mvn', [...pom, 'dependency:copy-dependencies', `-DoutputDirectory=${libs}`])
+  const pom = join(import.meta.dirname, 'pom.xml')
+  const libs = jarsDirectory(`interop-jars${profile.length}`, pom)
+  if (!existsSync(libs)) await downloadJars(pom, libs, profile)
   return libs
+}
+
+/** The directory in `.cache` for the jars of a POM file. It changes with the file's content. */
+export function jarsDirectory(name: string, pom: string): string {
+  const key = hash('sha256', readFileSync(pom)).slice(0, 8)
+  return join(import.meta.dirname, '../../../../.cache', `${name}-${key}`)
+}
+
+/** Creates `libs` only when all jars are there. Another process may download them meanwhile. */
+export async function downloadJars(pom: string, libs: string, flags: string[] = []): Promise<void> {
+  const partial = `${libs}.${process.pid}`
+  // The phase `validate` checks the versions of Java and Maven.
+  const goals = ['validate', 'dependency:copy-dependencies', `-DoutputDirectory=${partial}`]
+  try {
+    await run('mvn', ['-q', '-B', '-f', pom, ...flags, ...goals])
+    if (!existsSync(libs)) renameSync(partial, libs)
+  } finally {
+    rmSync(partial, { recursive: true, force: true })
+  }
 }
 
 /** Runs a command, and rejects unless it exits with code 0. */

@@ -1,6 +1,6 @@
 module oldclients
 
-go 1.21
+go 1.27.0
 
 require (
 	github.com/Shopify/sarama v1.38.1

@@ -6,7 +6,7 @@
 // `release` or `reject`, N, and the time when the job started, in ms since the epoch.
 
 import { delimiter, join } from 'node:path'
-import { fetchJars, javaFlags, run } from '../applications/jvm.ts'
+import { fetchJars, javacFlags, javaFlags, run } from '../applications/jvm.ts'
 import { installLibrdkafka } from '../librdkafka.ts'
 
 export const clientNames = ['klamm', 'java', 'librdkafka', 'franz-go'] as const
@@ -30,7 +30,7 @@ export async function workerProgram(client: ClientName, libs?: string): Promise<
     case 'java': {
       const classPath = [join(libs ?? (await fetchJars()), '*'), cache].join(delimiter)
       const source = ['-cp', classPath, '-d', cache, join(here, 'ShareWorker.java')]
-      await run('javac', [...javaFlags.map(flag => `-J${flag}`), '-proc:none', ...source])
+      await run('javac', [...javacFlags, ...source])
       return { client, file: 'java', args: [...javaFlags, '-cp', classPath, 'ShareWorker'] }
     }
     case 'librdkafka': {
