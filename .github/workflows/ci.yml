@@ -34,6 +34,12 @@ jobs:
           node-version: 20
       # .ci/run installs SeaweedFS with it.
       - uses: mamba-org/setup-micromamba@v3
+      # The runner's compilers are older than those that the tests need.
+      - run: >-
+          micromamba create -y -p "$HOME/tools" --override-channels -c conda-forge
+          gcc=16 gxx=16 go=1.27 openjdk=25 maven=3.10 python=3.15 pip &&
+          echo "$HOME/tools/bin" >> "$GITHUB_PATH" &&
+          echo "JAVA_HOME=$HOME/tools/lib/jvm" >> "$GITHUB_ENV"
       - run: .ci/run --part ${{ matrix.part }}
 
   macos:

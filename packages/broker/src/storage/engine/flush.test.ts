@@ -183,7 +183,7 @@ describe.runIf(canCompile)('with a shim around LMDB’s system calls', () => {
 function compile(): boolean {
   const code = join(directory, 'shim.c')
   writeFileSync(code, source)
-  const { status } = spawnSync('cc', ['-shared', '-fPIC', '-o', shim, code, '-ldl'])
+  const { status } = spawnSync('cc', ['-std=gnu23', '-shared', '-fPIC', '-o', shim, code, '-ldl'])
   return status === 0
 }
 
