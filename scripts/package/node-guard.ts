@@ -1,7 +1,7 @@
 // The first code that a built package runs. It is written in syntax that every Node version parses,
 // so that an unsupported one gets a sentence in place of a syntax error.
 
-const oldestMajor = 26
+export const oldestMajor = 26
 
 export const supportedNodes = `>=${oldestMajor}`
 

@@ -14,6 +14,7 @@ import {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { klamm } from '../../../scripts/package/entries.ts'
+import { oldestMajor } from '../../../scripts/package/node-guard.ts'
 import type { Release } from '../../../scripts/release.ts'
 import { repositoryRoot } from '../../../scripts/repository.ts'
 import { stubOf } from './stubs.ts'
@@ -80,6 +81,11 @@ function replacementsIn(directory: string, { application, tarballs }: Today): Ma
       `${requiring}
       export const [bundledApplication, bundledCommand] = [${quoted(application)}, ${command}]
       export const requireBundled: (name: string) => unknown = createRequire(bundledCommand)`,
+    ],
+    [
+      // As a user upgrades: the programs run on a Node that today's package supports.
+      `${helpers}/workplace.ts`,
+      read(`${helpers}/workplace.ts`).replace(/(oldestNode =).*/, `$1 '${oldestMajor}.0.0'`),
     ],
     [
       `${helpers}/installed.ts`,
