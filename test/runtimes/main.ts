@@ -6,7 +6,7 @@ import { inNext } from './next.ts'
 
 const parts: Readonly<Record<string, () => Promise<void>>> = {
   bun: () => onBun('1.5.0'),
-  deno: () => onDeno('2.9.6'),
+  deno: () => onDeno('2.9.10'),
   next: () => inNext({ version: '16.5.3', manager: 'npm', flags: [], config: {} }),
   'next-webpack': () => {
     const config = { basePath: '/shop', trailingSlash: true }

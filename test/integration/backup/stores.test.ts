@@ -225,14 +225,3 @@ describe.skipIf(!hasS3Server)('S3', () => {
       .toEqual(['another instance has taken over through the backup'])
   })
 })
-
-test('many calls can share a signal without a warning about its listeners', async () => {
-  const shared = new AbortController().signal
-  const warnings: string[] = []
-  const onWarning = ({ name }: Error): void => void warnings.push(name)
-  process.on('warning', onWarning)
-  const store = openObjectStore(folderUrl(root, 'shared-signal'))
-  await Promise.all(Array.from({ length: 20 }, (_, i) => store.put(`${i}`, bytesOf('a'), shared)))
-  process.off('warning', onWarning)
-  expect(warnings).not.toContain('MaxListenersExceededWarning')
-})

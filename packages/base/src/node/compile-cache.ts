@@ -5,10 +5,13 @@
 // would execute that code. So Klamm uses a directory that the current user owns.
 
 import { lstatSync, mkdirSync } from 'node:fs'
-import { enableCompileCache, getCompileCacheDir } from 'node:module'
+import NodeModule from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemCode } from './socket-errors.ts'
+
+/** Deno has no compile cache. */
+const node: Partial<typeof NodeModule> = NodeModule
 
 /**
  * Enables the compile cache. Call this before loading any large module. NODE_COMPILE_CACHE
@@ -18,12 +21,14 @@ import { systemCode } from './socket-errors.ts'
 export function openCompileCache(): string | undefined {
   const directory = process.env.NODE_COMPILE_CACHE || ownDirectory()
   if (directory === undefined || process.env.NODE_DISABLE_COMPILE_CACHE) return undefined
-  enableCompileCache(directory)
-  return getCompileCacheDir()
+  node.enableCompileCache?.(directory)
+  return node.getCompileCacheDir?.()
 }
 
 /** Saves the cache now. Node otherwise does so at exit, which a killed process never reaches. */
-export { flushCompileCache } from 'node:module'
+export function flushCompileCache(): void {
+  node.flushCompileCache?.()
+}
 
 function ownDirectory(): string | undefined {
   const uid = process.getuid?.()

@@ -2,10 +2,8 @@
 
 import process from 'node:process'
 
-const runtime: { cpuUsage(): NodeJS.CpuUsage; threadCpuUsage?(): NodeJS.CpuUsage } = process
-
-/** In ms. A runtime without `threadCpuUsage`, such as Bun, gives that of the whole process. */
+/** In ms. */
 export function threadCpuMs(): number {
-  const { user, system } = runtime.threadCpuUsage?.() ?? runtime.cpuUsage()
+  const { user, system } = process.threadCpuUsage()
   return (user + system) / 1_000
 }

@@ -66,7 +66,8 @@ function tryLock(file: string, isExclusive: boolean): Disposable | undefined {
 
 /**
  * Loads the native addon by its path. The package's own loader finds no binary on Alpine, although
- * the Linux binary uses only functions that musl also provides.
+ * the Linux binary uses only functions that musl also provides. That of 1.6.0 does not: it calls
+ * `fcntl64`, and crashes there.
  */
 function loadAddon(): Addon {
   checkRuntime('broker')

@@ -5,7 +5,7 @@ import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads'
 import { omitsPreloads } from './launch-options.ts'
 import { nodeModule } from './node-module.ts'
 
-/** Older versions of Node.js lack these. */
+/** Another runtime may lack these. */
 interface DefaultCas {
   getCACertificates?(type: 'default' | 'bundled'): string[]
   setDefaultCACertificates?(certificates: string[]): void

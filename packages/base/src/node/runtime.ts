@@ -4,8 +4,8 @@
 import { ConfigError } from '../env/index.ts'
 
 const features = {
-  // The addon for file locks calls libuv's `uv_get_osfhandle`.
-  broker: { subject: 'a Klamm broker', oldestBun: '1.4.4', lack: 'cannot lock its directory' },
+  // The addon for file locks calls libuv's `uv_get_osfhandle` and `uv_translate_sys_error`.
+  broker: { subject: 'a Klamm broker', oldestBun: '1.5.0', lack: 'cannot lock its directory' },
   secret: { subject: 'peers.secret', oldestBun: '1.5.0', lack: 'has no TLS with pre-shared keys' },
 } as const
 

@@ -65,7 +65,7 @@ test.each(['gzip', 'snappy'] as const)('a truncated second %s frame is an error'
   expect(errorNameOf(() => read(codec, frame(codec, 'ab'), truncated))).toBe('INVALID_RECORD')
 })
 
-// Node.js 24.11 decodes a truncated zstd frame without an error.
+// A release of Node.js has decoded a truncated zstd frame without an error.
 test('detects a zstd frame that is truncated at any point, even within its checksum', () => {
   const params = { [constants.ZSTD_c_checksumFlag]: 1 }
   // A block of literals and matches, then blocks of one repeated byte.

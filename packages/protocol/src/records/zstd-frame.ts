@@ -1,5 +1,5 @@
 // Finds the end of a zstd frame (RFC 8878) by reading only its headers. This also detects a
-// truncated frame. Some releases of Node.js 24 decode such a frame without an error, but Kafka's
+// truncated frame. Some releases of Node.js have decoded one without an error, but Kafka's
 // consumers would fail on it.
 
 import type { Buffer } from 'node:buffer'

@@ -104,14 +104,10 @@ function stringified(given: unknown, at: Position): string {
 function validator(nodes: readonly [Node, ...Node[]]): (text: string) => void {
   const schemas = new Map(nodes.map(node => [node, {} as Record<string, unknown>]))
   const indexes = new Map(nodes.map((node, index) => [node, index]))
-  const $defs: Record<number, unknown> = { 0: schemas.get(nodes[0]) }
   let refsLeft = Number.POSITIVE_INFINITY
-  for (const [node, schema] of schemas) {
-    fill(schema, node, each => schemas.get(each))
-    if (node.one.$ref === undefined) continue
-    const index = indexes.get(node.one.$ref) ?? 0
-    const pointer = `#/$defs/${index}`
-    $defs[index] = schemas.get(node.one.$ref)
+  for (const [{ one }, schema] of schemas) {
+    if (one.$ref === undefined) continue
+    const pointer = `#/$defs/${indexes.get(one.$ref)}`
     // Only `$ref`s can make the work grow faster than the schema and the value. The library's
     // `maxEvaluations` counts all schemas, and cannot depend on the value.
     const get = (): string => {
@@ -120,7 +116,10 @@ function validator(nodes: readonly [Node, ...Node[]]): (text: string) => void {
     }
     Object.defineProperty(schema, '$ref', { get })
   }
-  const checker = new Validator({ $defs } as Schema)
+  // The library indexes each schema by its whole path, so it gets them side by side and empty.
+  const $defs = Object.fromEntries([...schemas.values()].entries())
+  const checker = new Validator({ $id: 'klamm:/', $defs } as Schema, { formats: { hostname } })
+  for (const [node, schema] of schemas) fill(schema, node, each => schemas.get(each))
   return text => {
     refsLeft = maxValues(text.length)
     let errors: OutputUnit[]
@@ -132,7 +131,7 @@ function validator(nodes: readonly [Node, ...Node[]]): (text: string) => void {
         `Cannot validate the value: ${shortened((error as Error).message, 200)}.`,
       )
     }
-    if (errors.length > 0) throw refusal(errors)
+    if (errors.length > 0) throw refusal(errors, $defs)
   }
 }
 
@@ -146,7 +145,8 @@ function fill(
   if (format !== undefined && formats.has(format)) schema.format = format
   if (pattern !== undefined) schema.pattern = strictPattern(pattern)
   if (values !== undefined) schema.enum = JSON.parse(jsonText(values))
-  for (const [keyword, each] of Object.entries(node.one)) schema[keyword] = schemaOf(each)
+  for (const [keyword, each] of Object.entries(node.one))
+    if (keyword !== '$ref') schema[keyword] = schemaOf(each)
   for (const [keyword, list] of Object.entries(node.lists)) schema[keyword] = list.map(schemaOf)
   for (const [keyword, map] of Object.entries(node.maps)) {
     const keyOf = keyword === 'patternProperties' ? strictPattern : String
@@ -154,6 +154,14 @@ function fill(
       [...map].map(([key, each]) => [keyOf(key), schemaOf(each)]),
     )
   }
+}
+
+/** By RFC 1123. The library's check would refuse `db--primary`, by the rules of IDNA. */
+function hostname(text: string): boolean {
+  const name = text.replace(/\.$/, '')
+  return (
+    name.length <= 253 && name.split('.').every(label => /^(?!-)[a-z\d-]{1,63}(?<!-)$/i.test(label))
+  )
 }
 
 /** Java allows a backslash before any punctuation, as in `\-`; the `u` flag does not. */
@@ -164,19 +172,17 @@ function strictPattern(pattern: string): string {
 }
 
 /** The deepest error is the cause; the others only say that a part had errors. */
-function refusal(errors: readonly OutputUnit[]): InvalidData {
+function refusal(errors: readonly OutputUnit[], $defs: object): InvalidData {
   const depth = ({ instanceLocation, keyword }: OutputUnit): number =>
     instanceLocation.split('/').length +
     (/^(?:\$ref|allOf|anyOf|oneOf|if)$/.test(keyword) ? 0 : 0.5)
   const cause = errors.reduce((deepest, each) => (depth(each) > depth(deepest) ? each : deepest))
   const at = new Position('encode')
-  for (const step of cause.instanceLocation.split('/').slice(1)) {
-    at.enter(
-      /^\d+$/.test(step)
-        ? Number(step)
-        : decodeURI(step).replaceAll('~1', '/').replaceAll('~0', '~'),
-    )
-  }
+  for (const key of keysIn(cause.instanceLocation)) at.enter(/^\d+$/.test(key) ? Number(key) : key)
+  const path = cause.keyword === 'enum' ? keysIn(cause.absoluteKeywordLocation ?? '') : []
+  const values = path.reduce((parent: unknown, key) => Object(parent)[key], { $defs })
+  if (Array.isArray(values))
+    return at.error(shortened(`it does not match any of ${JSON.stringify(values)}`, 300))
   const isForbidden = cause.keyword === 'type' && cause.error.endsWith('Expected "".')
   const text = shortened(
     cause.error.replace(/^(?:Instance|-?\d\S*(?= is ))/, 'it').replace(/\.$/, ''),
@@ -185,4 +191,14 @@ function refusal(errors: readonly OutputUnit[]): InvalidData {
   return at.error(
     isForbidden ? 'the schema does not allow it' : text.replace(/^it type/, 'the type'),
   )
+}
+
+/** The keys of the JSON pointer in a URI's fragment. */
+function keysIn(uri: string): string[] {
+  // Half a surrogate pair cannot be decoded.
+  const pointer = uri.slice(uri.indexOf('#')).replace(/%ED%[AB].%../gi, '\ufffd')
+  return pointer
+    .split('/')
+    .slice(1)
+    .map(step => decodeURIComponent(step).replaceAll('~1', '/').replaceAll('~0', '~'))
 }

@@ -140,6 +140,19 @@ describe('the codec', () => {
     expect(() => json.codec(source(closed({ a: { items } }))).encode(value)).toThrow(message)
   })
 
+  test('an error lists the values of an enum, and survives a key that is not Unicode', () => {
+    const codec = json.codec(source({ additionalProperties: { enum: ['a', 'b'] } }))
+    expect(() => codec.encode({ 'x y': 1 })).toThrow(/x y.*does not match any of \["a","b"\]/)
+    expect(() => codec.encode({ '\ud800': 1 })).toThrow(/does not match any of/)
+  })
+
+  test('a hostname may have two hyphens in a row, but none at the end of a label', () => {
+    const codec = json.codec(source({ format: 'hostname' }))
+    for (const name of ['db--primary.internal', 'a.b.'])
+      expect(() => codec.encode(name)).not.toThrow()
+    for (const name of ['a-.b', 'a..b', '']) expect(() => codec.encode(name)).toThrow(/hostname/)
+  })
+
   test('cycles, repeated $refs and deep payloads are refused', () => {
     expect(() => json.codec(source({ $ref: '#' })).encode(1)).toThrow(/Cannot validate/)
     const $defs = Array.from({ length: 60 }, (_, i) => ({

@@ -240,7 +240,7 @@ function watchRealWork(undo: DisposableStack): void {
     const isPending = () => type !== 'Timeout' || (resource as NodeJS.Timeout).hasRef()
     if (what !== undefined) caller()?.onRealWork(what, isPending)
   }
-  // Without `trackPromises`, which older versions of Node ignore, every promise would be slower.
+  // Without `trackPromises`, every promise would be slower.
   const hook = createHook({ init, trackPromises: false } as HookCallbacks).enable()
   undo.defer(() => hook.disable())
   // A connection that was opened earlier, as in a database pool, creates no resource for a query.

@@ -32,7 +32,7 @@ export function textsIn(xml: string): ReadonlyMap<string, readonly string[]> {
     throw invalid
   }
   try {
-    parser.write(xml)
+    parser.write(xml.trimStart())
   } catch (error) {
     // The callers report what is missing; the parser's message could quote a secret.
     if (error !== invalid) throw error
