@@ -68,15 +68,6 @@ export async function onWindows(directory: string): Promise<void> {
   using stack = new DisposableStack()
   stack.defer(() => void attempt(['wineserver', '--kill'], { env }))
   run(['wine', 'winecfg', '-v', 'win10'], { env })
-  // Addons in Rust import this function of Windows 10, which Wine 8 has only under an older name.
-  writeFileSync(
-    join(directory, 'random.def'),
-    'EXPORTS\nProcessPrng = advapi32.SystemFunction036\n',
-  )
-  const library = 'wine/drive_c/windows/system32/bcryptprimitives.dll'
-  run(['ld', '-m', 'i386pep', '--dll', '--entry=0', '-o', library, 'random.def'], {
-    cwd: directory,
-  })
   const binary = pathOf('node-26.15.0-windows', 'bin/node.exe')
   const node: Node = (...args) => attempt(['wine', binary, ...args], { cwd, env })
   check(node('-p', 'process.platform'), /^win32/m)
@@ -84,7 +75,7 @@ export async function onWindows(directory: string): Promise<void> {
   smoke(node)
   steps(node, 'test-cluster', 'service', 'modes', 'needs-wsl')
 
-  // What npm does for `npm start` in a clone. Wine 8 takes `&&` for `&`, so more output follows.
+  // What npm does for `npm start` in a clone. Wine may take `&&` for `&`, so more output can follow.
   const { scripts } = JSON.parse(readFile('package.json'))
   const WINEPATH = `Z:${pathOf('node-26.15.0-windows', 'bin')}`
   const options = { cwd: repositoryRoot, env: { ...env, WINEPATH } }

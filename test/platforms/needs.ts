@@ -22,7 +22,7 @@ export const needs = {
   musl: { downloads: ['musl-trixie', 'node-24.19.0-musl'], probes: namespaces },
   windows: {
     downloads: ['node-26.15.0-windows'],
-    probes: { 'Wine (wine)': ['wine', '--version'], 'binutils (ld)': ['ld', '-V'] },
+    probes: { 'Wine 10 or newer': ['sh', '-c', 'wine --version | grep ^wine-[0-9][0-9]'] },
   },
   image: {
     downloads: ['debian-bookworm'],
