@@ -46,7 +46,8 @@ function checkPlatform() {
 function refuse() {
   console.error(
     `Install Node.js ${neededMajor} or newer to run Klamm from its source: this is Node.js ` +
-      `${process.versions.node}, and a newer one is installed automatically only on Linux with glibc.`,
+      `${process.versions.node}, and a newer one is installed automatically only on Linux ` +
+      'with glibc and libatomic.',
   )
   process.exit(1)
 }

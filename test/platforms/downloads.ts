@@ -16,7 +16,7 @@ const downloads = {
   qemu: fromDebian(
     'bookworm',
     'qemu-user-static',
-    ...['libc6', 'libgcc-s1', 'libstdc++6'].map(name => `${name}-arm64-cross`),
+    ...['libc6', 'libatomic1', 'libgcc-s1', 'libstdc++6'].map(name => `${name}-arm64-cross`),
   ),
   // Node's libraries need musl 1.2.4.
   'musl-trixie': fromDebian('trixie', 'musl'),
@@ -30,7 +30,8 @@ const downloads = {
   },
   'debian-bookworm'(cwd: string): void {
     // It mounts /proc while it works.
-    run(['unshare', '--mount', 'debootstrap', '--variant=minbase', 'bookworm', cwd], { timeout })
+    const minimal = ['--variant=minbase', '--include=libatomic1', 'bookworm']
+    run(['unshare', '--mount', 'debootstrap', ...minimal, cwd], { timeout })
   },
 }
 
