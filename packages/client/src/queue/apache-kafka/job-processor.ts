@@ -60,12 +60,14 @@ export class JobProcessor<Data, Result> {
     const run = new JobRun<Data, Result>(job, this.#settings, end => {
       this.#runs.delete(message)
       this.#finish(message, run, end)
-      if (run.leftovers.length === 0 || this.#isClosing) return resolve()
-      this.#blockedSlots.add(resolve)
-      void Promise.all(run.leftovers).then(() => {
-        this.#blockedSlots.delete(resolve)
+      const free = (): void => {
+        this.#blockedSlots.delete(free)
+        run.stopWaiting()
         resolve()
-      })
+      }
+      if (run.leftovers.length === 0 || this.#isClosing) return free()
+      this.#blockedSlots.add(free)
+      void Promise.all(run.leftovers).then(free)
     })
     this.#runs.set(message, run)
     // Check whether the job has already been cancelled. If a cancellation arrives from now on,

@@ -294,6 +294,11 @@ export class JobRun<Data, Result> implements RunLink {
     if (this.#aborted !== undefined) this.#end(this.#aborted)
   }
 
+  /** For a worker that has closed: no slot is left to keep for a handler that ignores its abort. */
+  stopWaiting(): void {
+    this.#onSettled?.()
+  }
+
   #openSteps(): HandlerSteps {
     if (this.#handlerSteps !== undefined) return this.#handlerSteps
     const { clock } = this.#settings

@@ -44,8 +44,8 @@ export class Slots<Data, Result> {
   readonly #runs = new TransientSet<JobRun<Data, Result>>()
   /** Undefined unless a serde of the queue has an asynchronous step. */
   readonly #unprepared: WaitingReads<HeldJob> | undefined
-  /** The slots that only `JobRun.leftovers` still occupy. */
-  #blocked = 0
+  /** The runs whose slots only their `leftovers` still occupy. */
+  readonly #blocked = new Set<JobRun<Data, Result>>()
   readonly #needSpace = new SpaceWaits()
   /** Claimed and ready to start, in order. */
   #waiting: HeldJob[] = []
@@ -115,7 +115,7 @@ export class Slots<Data, Result> {
   }
 
   get #freeSlots(): number {
-    return this.concurrency - this.#runs.size - this.#blocked - this.#needSpace.slots
+    return this.concurrency - this.#runs.size - this.#blocked.size - this.#needSpace.slots
   }
 
   add(jobs: readonly HeldJob[]): void {
@@ -186,6 +186,7 @@ export class Slots<Data, Result> {
     this.#unprepared?.[Symbol.dispose]()
     this.abortAll()
     for (const run of this.#runs.values()) run.skipGracePeriod()
+    for (const run of this.#blocked) run.stopWaiting()
     this.#context.keyRuns?.cutAll()
     this.#aloneTimer?.cancel()
     this.#stopTimers()
@@ -295,10 +296,10 @@ export class Slots<Data, Result> {
       this.#onStopped(run)
       return
     }
-    this.#blocked += 1
+    this.#blocked.add(run)
     this.#onChange()
     void Promise.all(run.leftovers).then(() => {
-      this.#blocked -= 1
+      this.#blocked.delete(run)
       this.#onStopped(run)
     })
   }
