@@ -27,7 +27,26 @@ const [here, there] = [
 const change = (op: 'cancel' | 'promote' | 'remove' | 'retry'): Step => ({ op, target: 'r' })
 const twoDelayed = [add(1, { ...reminder, ...here }), add(2, { ...there, delay: hourMs })]
 
+const window = { dedupFor: hourMs }
+const pastWindow: Step = { op: 'pass', hours: 2 }
+const [pause, resume] = [{ op: 'pause' }, { op: 'resume' }] as const
+
 const cases: [name: string, way: string, steps: Step[], attempts: number][] = [
+  [
+    'a job from Q.later keeps its id beyond its window until it has finished',
+    'later-headers/1,later-headers/8',
+    [pause, add(1, { ...here, ...window }), pastWindow, add(2, { ...there, ...window }), resume],
+    2,
+  ],
+  [
+    'a cancelled job from Q.later reserves its id again when it is retried',
+    'later-headers/1',
+    [
+      ...[pause, add(1, { ...here, ...window }), change('cancel'), change('retry'), pastWindow],
+      ...[add(2, { ...here, ...window }), resume],
+    ],
+    1,
+  ],
   [
     'remove deletes one job at a time',
     'add/8',

@@ -98,10 +98,10 @@ export class InboxFeed implements StoreFeed {
     const itemsFor = (target: number): ScheduledItem[] =>
       all.flatMap(({ partition, item }) => {
         if (partition !== undefined && partition % count === target) return item
-        const { is, key, earlier } = item
+        const { is, key, earlier, isDeduplicated } = item
         // No earlier job has a generated key, so an offline partition need not hold this one up.
         const isNew = earlier === 'replaced' && isGeneratedId(key)
-        return earlier === undefined || isNew ? [] : { is, offset, key, earlier }
+        return earlier === undefined || isNew ? [] : { is, offset, key, earlier, isDeduplicated }
       })
     return await this.#send(offset + 1, itemsFor, deliverMs, signal)
   }

@@ -10,6 +10,7 @@ import {
   endInboxReservation,
   findJob,
   isReservedByJob,
+  outlastsInbox,
   reserveForInbox,
   takeToken,
   unfinishedJobs,
@@ -36,13 +37,13 @@ export interface ScheduledItem {
    * job's options.
    */
   readonly earlier: 'cancelled' | 'replaced' | 'kept' | undefined
+  /** Set if it is a duplicate of an unfinished job, or of one from another way in, with its id. */
+  readonly isDeduplicated?: boolean | undefined
   /** The other fields are only for the partition that takes the job. */
   readonly produced?: ProducedJob
   readonly note?: NotePosition | undefined
   /** The time since its append. Unlike a timestamp, it does not depend on the sender's clock. */
   readonly ageMs?: number
-  /** Set if it is a duplicate of a job whose id was reserved on another way in. */
-  readonly isDeduplicated?: boolean
   /** Another partition has such a reservation. */
   readonly isDuplicate?: boolean
   /** Another partition has an earlier job with its id. */
@@ -64,7 +65,8 @@ const lateMs = 3_600_000
 
 export function applyScheduled(store: Store, source: string, item: ScheduledItem): void {
   const { key, produced, note, token, error } = item
-  if (item.earlier !== undefined) endEarlier(store, item)
+  const isKept = item.isDeduplicated === true && outlastsInbox(store, key)
+  if (item.earlier !== undefined && !isKept) endEarlier(store, item)
   if (produced === undefined) return
   const { id, runAt = produced.delayMs ? store.nowMs + produced.delayMs : 0 } = produced.job
   const isCopied = token !== undefined && !takeToken(store, token, lateMs)
@@ -118,8 +120,10 @@ function reserveKey(store: Store, item: ScheduledItem, job: Job | undefined, run
   const { key, windowMs, ageMs = 0 } = item
   if (windowMs === undefined) return
   const sinceMs = store.nowMs - Math.max(0, ageMs)
-  if (job?.id === key) reserveForInbox(store, job, windowMs, sinceMs)
-  else writeFact(store, 'window', key, true, Math.max(sinceMs + windowMs, runAt))
+  if (job?.id === key) {
+    reserveForInbox(store, job, windowMs, sinceMs)
+    saveJob(store, job)
+  } else writeFact(store, 'window', key, true, Math.max(sinceMs + windowMs, runAt))
 }
 
 /** A job that has taken the id while the record waited, above all before a migration. */

@@ -160,6 +160,15 @@ export function reserveAgain({ rows }: Store, job: Job): void {
 /** For a new job whose record in `Q.later` has the header `klamm.dedup`. */
 export function reserveForInbox({ rows }: Store, job: Job, window: number, sinceMs: number): void {
   rows.write(keyOf(job.id), [job.number, window, sinceMs, true] satisfies IdRow)
+  job.reservedMs = window
+}
+
+/** Whether an unfinished job keeps an id that `Q.later` has forgotten, since its window is over. */
+export function outlastsInbox(store: Store, id: string): boolean {
+  const [, window, sinceMs = 0, isInboxRow] = store.rows.read<IdRow>(keyOf(id)) ?? []
+  if (!isInboxRow || typeof window !== 'number' || store.nowMs < sinceMs + window) return false
+  const [, , , , dueMs = 0] = readFact(store, 'scheduled', id) ?? []
+  return window > 0 && dueMs <= store.nowMs && isReservedByJob(store, id, false)
 }
 
 export function endInboxReservation(store: Store, id: string): void {
@@ -173,7 +182,8 @@ function isByInbox({ rows }: Store, id: string): boolean {
 
 /** Answers the query `holders`. */
 export function holderOf(store: Store, id: string): 'inbox' | 'other' | 'waiting' | 'used' | null {
-  if (isReservedByJob(store, id, false)) return isByInbox(store, id) ? 'inbox' : 'other'
+  if (isReservedByJob(store, id, false))
+    return isByInbox(store, id) && !outlastsInbox(store, id) ? 'inbox' : 'other'
   if (readFact(store, 'window', id)) return 'inbox'
   const [, , , , dueMs = 0] = readFact(store, 'scheduled', id) ?? []
   if (dueMs > store.nowMs) return 'waiting'

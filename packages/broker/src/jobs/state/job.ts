@@ -237,7 +237,7 @@ export interface Job {
   /** The length of its payload, result and details. */
   length: number
   /** For how long from `addedAt` it has reserved its id at most; 0 without such a limit. */
-  readonly reservedMs: number
+  reservedMs: number
   /** Its own options, which override the queue's. */
   rules: JobRules | undefined
   extras: Extras | undefined
