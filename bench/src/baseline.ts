@@ -20,7 +20,7 @@ interface Range {
 /** A variant is slower if all its rounds are this fraction below its worst baseline round. */
 const threshold = 0.2
 
-/** Like `amd-epyc-processor-2-cores-node-24`. */
+/** Like `amd-epyc-processor-2-cores-node-26`. */
 export function machineClass(): string {
   const { cpu, cores, node } = currentMachine()
   const text = `${cpu} ${cores} cores node ${node.split('.')[0]}`
