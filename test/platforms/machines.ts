@@ -75,7 +75,7 @@ export async function onWindows(directory: string): Promise<void> {
   smoke(node)
   steps(node, 'test-cluster', 'service', 'modes', 'needs-wsl')
 
-  // What npm does for `npm start` in a clone. Wine may take `&&` for `&`, so more output can follow.
+  // What npm does for `npm start` in a clone. Wine may take `&&` for `&`, and print more.
   const { scripts } = JSON.parse(readFile('package.json'))
   const WINEPATH = `Z:${pathOf('node-26.15.0-windows', 'bin')}`
   const options = { cwd: repositoryRoot, env: { ...env, WINEPATH } }
