@@ -28,6 +28,7 @@ const change = (op: 'cancel' | 'promote' | 'remove' | 'retry'): Step => ({ op, t
 const twoDelayed = [add(1, { ...reminder, ...here }), add(2, { ...there, delay: hourMs })]
 
 const window = { dedupFor: hourMs }
+const untilFinished = { ...here, dedupFor: 'finished' } as const
 const pastWindow: Step = { op: 'pass', hours: 2 }
 const [pause, resume] = [{ op: 'pause' }, { op: 'resume' }] as const
 
@@ -44,6 +45,19 @@ const cases: [name: string, way: string, steps: Step[], attempts: number][] = [
     [
       ...[pause, add(1, { ...here, ...window }), change('cancel'), change('retry'), pastWindow],
       ...[add(2, { ...here, ...window }), resume],
+    ],
+    1,
+  ],
+  [
+    "a cancelled job with dedupFor: 'finished' reserves its id again when it is retried",
+    'add/8',
+    [
+      pause,
+      add(1, untilFinished),
+      change('cancel'),
+      change('retry'),
+      add(2, untilFinished),
+      resume,
     ],
     1,
   ],

@@ -32,7 +32,7 @@ export function newJob(store: Store, given: NewJob): Job {
     settled: 0,
     suspicion: 0,
     length: writePayload(store, meta.job, given),
-    reservedMs: typeof given.dedup === 'number' ? given.dedup : 0,
+    reservedMs: given.dedup === 'finished' ? 1 : (given.dedup ?? 0),
     id: given.id,
     name: given.name,
     rules: store.kind.rulesWhenAdded(given.rules),
