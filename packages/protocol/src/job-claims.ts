@@ -12,7 +12,7 @@ import type {
 } from './job-fields.ts'
 import type { StepHold } from './job-holds.ts'
 import type { WrittenOutput } from './job-output.ts'
-import type { JobStep, StepUndo, StepWait } from './job-steps.ts'
+import type { JobStep, Overtaking, StepUndo, StepWait } from './job-steps.ts'
 
 /** A job for the store of any queue. The fields are those of `FlowNode`. */
 export type EnqueuedJob = Pick<FlowNode, 'topic' | 'partition' | 'partitions' | 'job'>
@@ -170,8 +170,9 @@ export interface ClaimedJob extends JobPayload<JobData> {
    * its handler has called a step or has thrown at once. An outcome sets it.
    */
   readonly passed?: number | undefined
-  /** From the `wake` that has led to this claim. */
+  /** These two are from the `wake` that has led to this claim. */
   readonly patienceMs?: number | undefined
+  readonly overtaking?: Overtaking | undefined
   readonly output?: WrittenOutput | undefined
   /** The lines in its log. */
   readonly logLines?: number | undefined

@@ -61,6 +61,8 @@ export const jobLimits = {
   stepErrors: 10,
   stepErrorLength: 500,
   namesakes: 32,
+  /** The `uncalled` of an `Overtaking`. */
+  uncalledSteps: 32,
   thrownLength: 32_768,
   /** Short, because each step of a job may have one, beside `stepsLength`. */
   stepStackLength: 2_048,

@@ -19,7 +19,7 @@ import type {
 } from './job-fields.ts'
 import type { OutputWrite } from './job-output.ts'
 import type { LocatedJob } from './job-queries.ts'
-import type { JobStep, StepFailure, StepStart, StepWait } from './job-steps.ts'
+import type { JobStep, Overtaking, StepFailure, StepStart, StepWait } from './job-steps.ts'
 import type { EventHandlers, TopicPosition } from './subscriptions.ts'
 
 /** The operations of AlterJobs, and their results. */
@@ -365,7 +365,7 @@ export interface JobOperations {
     ),
   ]
   /** The handler went on after this claim had suspended or held its job, which must run again. */
-  wake: [{ readonly claim: Claim; readonly patienceMs: number }, boolean]
+  wake: [{ readonly claim: Claim; readonly patienceMs: number; overtaking?: Overtaking }, boolean]
   /**
    * Adds a dead letter from before the queue was a store as a dead job. False if one with this or a
    * higher offset of the `source` was added before.

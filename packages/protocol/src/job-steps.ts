@@ -94,6 +94,12 @@ export interface FollowedFailure extends Pick<StepStart, 'after'>, Pick<StepFail
   readonly refused?: readonly JobStep[] | undefined
 }
 
+/** An end that has waited in vain for steps which a retry has not called again. */
+export interface Overtaking {
+  readonly end: string
+  readonly uncalled: readonly string[]
+}
+
 /** A name occurs once for each failure that the handler has got, and at most once otherwise. */
 export interface JobStep extends StepStart {
   readonly kind: 'run' | 'sleep' | 'event' | 'invoke'

@@ -108,7 +108,7 @@ export const exactStepMutations: readonly Mutation[] = [
       method(RunMachine.prototype, 'timedOut', original => {
         return function () {
           const hold = original.call(this)
-          if (typeof hold !== 'object' || hold.newStep === undefined) return hold
+          if (Object(hold).newStep === undefined) return hold
           this.replay.stopExpecting([this.replay.missing ?? []].flat())
           return 'skipped'
         }
@@ -128,6 +128,13 @@ export const exactStepMutations: readonly Mutation[] = [
     'a retry decides the races after a failure anew',
     () => method(RetryOrder.prototype, 'holderOf', () => () => undefined),
     'races',
+  ),
+  bug(
+    'trusts-any-order',
+    'EXACT-1',
+    'an end overtakes a winner that is over 30 s late, without a trial',
+    () => method(RetryOrder.prototype, 'doubtAbout', () => () => undefined),
+    'late winners',
   ),
   bug(
     'ignores-unawaited',

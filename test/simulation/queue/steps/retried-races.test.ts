@@ -82,21 +82,26 @@ const races: Record<string, (tools: Tools) => Promise<string>> = {
   },
 }
 
-test.for(Object.entries(races))('a race that %s has one winner', ([, race]) =>
+/** A worker waits 30 s for a winner, and then tries whether the order matters. */
+const stretched = Object.entries(races).flatMap(([name, race]) =>
+  (/long await/.test(name) ? [1, 4] : [1]).map(times => [name, times, race] as const),
+)
+
+test.for(stretched)('a race that %s has one winner, with %i times its awaits', ([, times, race]) =>
   withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
     let calls = 0
     await deploy(async step => {
       let failure: unknown
       const work = () => (++calls === 1 ? Promise.reject(new Error('down')) : clock.sleep(5_000))
       const flaky = () => step.run('flaky', work).catch(error => (failure = error))
-      const slow = async (ms: number) => calls > 1 && (await clock.sleep(ms))
+      const slow = async (ms: number) => calls > 1 && (await clock.sleep(times * ms))
       await act(step, await race({ step, flaky, slow, pause: ms => clock.sleep(ms) }))
       await step.sleep('settle', 5_000)
       if (failure !== undefined) throw failure
       await step.sleep('replay', 5_000)
     })
     await add()
-    for (let i = 0; i < 5; i++) await rest()
+    for (let i = 0; i < 5 * times; i++) await rest()
     expect(await job()).toMatchObject({ state: 'completed' })
     expect([calls, ...seen]).toEqual([2, 'ship'])
   }),
@@ -179,9 +184,10 @@ test.for([
   ['beside another branch', { otherMs: 2_000 }],
   ['behind nine older steps', { older: 9 }],
   ['or called', { rivalMs: 2_000 }],
+  ['after 40 s', { lateMs: 40_000 }],
 ] as const)('a late winner beats a rival that the failed attempt has not stored, %s', ([, form]) =>
   withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
-    const { otherMs = 0, older = 0, rivalMs = 0 }: Record<string, number> = form
+    const { otherMs = 0, older = 0, rivalMs = 0, lateMs = 10_000 }: Record<string, number> = form
     let calls = 0
     await deploy(async step => {
       const pay = async (): Promise<void> => {
@@ -189,7 +195,7 @@ test.for([
           await step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
         } finally {
           for (let i = 0; i < older; i++) void step.run(`older ${i}`, () => clock.sleep(20_000))
-          const late = clock.sleep(calls > 1 ? 10_000 : 0).then(() => packed({ step } as Tools))
+          const late = clock.sleep(calls > 1 ? lateMs : 0).then(() => packed({ step } as Tools))
           // Its first call outlasts the attempt.
           const cancel = () => step.run('cancel?', () => clock.sleep(calls > 1 ? 0 : 100_000))
           const rival = rivalMs > 0 ? clock.sleep(rivalMs).then(cancel) : cancel()
@@ -199,9 +205,54 @@ test.for([
       await Promise.all([pay(), otherMs > 0 && step.sleep('other', otherMs)])
     })
     await add()
-    for (let i = 0; i < 5; i++) await rest()
+    for (let i = 0; i < lateMs / 2_000; i++) await rest()
     expect(await job()).toMatchObject({ state: 'completed' })
     expect([calls, ...seen]).toEqual([2, 'ship'])
+  }),
+)
+
+test('a job is held for a winner that comes after ten minutes, and then goes on', () =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock, rest }) => {
+    let [calls, isSlow] = [0, true]
+    await deploy(async step => {
+      let failure: unknown
+      const flaky = step.run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
+      const tried = flaky.catch(error => (failure = error))
+      const late = tried.then(() => failure ?? clock.sleep(isSlow ? 600_000 : 0))
+      const tools = { step } as Tools
+      await act(step, await Promise.race([late.then(() => packed(tools)), expired(tools)]))
+      if (failure !== undefined) throw failure
+    })
+    await add()
+    await rest()
+    expect((await job())?.held).toEqual({ step: 'pack', reason: 'missing' })
+    isSlow = false
+    await clock.sleep(600_000)
+    expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])
+  }))
+
+test.for([
+  ['succeeds', () => 1, 1],
+  ['fails too', (call: number) => call > 1 || Promise.reject(new Error('down')), 2],
+  ['has a catch of its own', (call: number) => call > 2 || Promise.reject(new Error('down')), 3],
+] as const)('a catch and a finally hold no job whose other branch %s', ([, other, otherCalls]) =>
+  withBuilds({ attempts: 5 }, async ({ deploy, add, job, act, seen, clock, rest }) => {
+    const calls = { pay: 0, other: 0 }
+    await deploy(async step => {
+      const reported = (name: string) => async (error: unknown) => {
+        for (const each of ['report', 'mail']) await step.sleep(`${each} ${name}`, 100)
+        throw error
+      }
+      const pay = step.run('pay', () => ++calls.pay > 1 || Promise.reject(new Error('down')))
+      const ms = otherCalls > 2 ? 10 : 1_000
+      const beside = step.run('other', () => clock.sleep(ms).then(() => other(++calls.other)))
+      const branches = [pay.catch(reported('pay')), beside.catch(reported('other'))]
+      await Promise.all(branches).finally(() => step.sleep('release', 2_000))
+      await act(step, 'ship')
+    })
+    await add()
+    for (let i = 0; i < 15; i++) await rest()
+    expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])
   }),
 )
 
@@ -278,7 +329,8 @@ test('a deadline ends a loop that a retry has reached in place of a catch', () =
         }
         for (let i = 0; ; i++) await step.sleep(`poll ${i}`, 700)
       }
-      await Promise.race([poll(), step.sleep('deadline', 3_000)])
+      const raced = Promise.race([poll(), step.sleep('deadline', 3_000)])
+      await raced.finally(() => step.run('release', () => 1))
       await act(step, 'cancel')
       await step.sleep('replay', 5_000)
     })

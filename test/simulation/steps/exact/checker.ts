@@ -80,7 +80,7 @@ function decisiveEvents({ runs, events }: History): Event[] {
 /** Each run gets a prefix of one sequence of ends. */
 function checkOrder(history: History): void {
   // After a repeated failure, a replay outlasts a long await only for the winner of a race.
-  if (partsIn(history.program.parts).some(part => Object(part).awaits === 'later')) return
+  if (partsIn(history.program.parts).some(part => /^late/.test(Object(part).awaits))) return
   const sequence: Event[] = []
   const counts = new Map<Run, number>()
   for (const event of decisiveEvents(history)) {

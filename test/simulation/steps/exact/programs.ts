@@ -17,9 +17,9 @@ export type Step = {
   readonly name: string
   /**
    * An ordinary await comes first. Its length differs from run to run, is long in all, is below a
-   * second, or differs only in the `later` attempts.
+   * second, differs only in the `later` attempts, or is long in most of those (`late`).
    */
-  readonly awaits?: 'varying' | 'slow' | 'short' | 'later' | undefined
+  readonly awaits?: 'varying' | 'slow' | 'short' | 'later' | 'late' | undefined
   /** The handler writes output right before the step, or right after it. */
   readonly writes?: 'before' | 'after' | undefined
 } & (

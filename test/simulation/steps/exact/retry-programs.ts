@@ -43,6 +43,28 @@ export function programWithRace(random: Random): Program {
   return program(random.chance(0.5) ? shape : group('all', shape, beside))
 }
 
+/**
+ * A retry is slow to call a race's winner, or never calls the steps of a `catch`, which leave the
+ * same rows. The first must keep its winner, and the second must finish.
+ */
+export function programWithLateWinner(random: Random): Program {
+  const { group, step, program, flaky } = builderOf(random)
+  const steps = (...parts: Part[]): Part => parts.reduce((a, b) => group('sequence', a, b))
+  const decide = (a: Part, b: Part): Part => steps(group('race', a, b), step())
+  const caught = (): Part => group('rethrow', flaky(), steps(step(), step()))
+  const shapes: (() => Part)[] = [
+    () => decide(steps(group('keep', flaky()), step('late')), step()),
+    () => decide(steps(group('keep', flaky()), step(), step('late')), step()),
+    () => group('finally', flaky(), decide(step('late'), step())),
+    () => group('all', caught(), steps(step(), step('late'), step())),
+    () => group('finally', group('all', caught(), random.pick([step(), caught()])), step('late')),
+    () => group('finally', group('race', caught(), step()), step('late')),
+    () => steps(caught(), step('late'), step()),
+  ]
+  const shape = random.pick(shapes)()
+  return program(random.chance(0.5) ? shape : group('all', shape, steps(step(), step())))
+}
+
 /** Some steps lack an await, before other steps or as the last thing that the handler does. */
 export function programWithoutAwait(random: Random): Program {
   const { group, run, step, program, flaky } = builderOf(random)

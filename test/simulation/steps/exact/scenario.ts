@@ -2,7 +2,7 @@
 
 import { seededRandom } from '@klamm/base'
 import { type Part, type Program, programBesideFailure, programOf } from './programs.ts'
-import { programWithoutAwait, programWithRace } from './retry-programs.ts'
+import { programWithLateWinner, programWithoutAwait, programWithRace } from './retry-programs.ts'
 
 /** `close` does not wait for running jobs. */
 const interruptions = ['deploy', 'kill', 'close', 'broker'] as const
@@ -57,7 +57,11 @@ export function scenarioWith(edit: Edit, seed: number, jobs: number): Scenario {
   return { ...scenario, programs: renamed, changeMs: 60_000 }
 }
 
-const generators = { races: programWithRace, 'forgotten awaits': programWithoutAwait }
+const generators = {
+  races: programWithRace,
+  'late winners': programWithLateWinner,
+  'forgotten awaits': programWithoutAwait,
+}
 export type Family = keyof typeof generators
 export const families = Object.keys(generators) as Family[]
 
@@ -66,7 +70,8 @@ export function scenarioOfFamily(family: Family, seed: number, jobs: number): Sc
   const random = seededRandom(`${seed} ${family}`)
   const programOfJob = (_: unknown, i: number) => [`job-${i}`, generators[family](random)] as const
   const programs = Array.from({ length: jobs }, programOfJob)
-  return { ...scenarioOf(seed), programs, longestMs: 20_000, changeMs: 150_000 }
+  const longestMs = family === 'late winners' ? 100_000 : 20_000
+  return { ...scenarioOf(seed), programs, longestMs, changeMs: 150_000 }
 }
 
 /** Removes jobs, interruptions and parts of handlers for as long as the scenario fails. */

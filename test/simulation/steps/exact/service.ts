@@ -167,7 +167,7 @@ export class Service {
       has: name => (hasPatches ? isOnBranch(name) : has.some(change => change === changeOf(name))),
       calls: name => eventsOf(history, 'call', name).length,
       pause: how =>
-        how === 'later' && eventsOf(history, 'threw').length === 0
+        how.startsWith('late') && eventsOf(history, 'threw').length === 0
           ? Promise.resolve()
           : this.#pause(this.#lengthOfAwait(how, random), random),
       sleep: ms => this.#clock.sleep(ms),
@@ -185,7 +185,7 @@ export class Service {
 
   /** Undefined for some microtasks. */
   #lengthOfAwait(how: Step['awaits'], random: Random): number | undefined {
-    if (how === 'slow') return slowMs
+    if (how === 'slow' || (how === 'late' && random.chance(0.7))) return slowMs
     if (how === 'short') return random.chance(0.3) ? undefined : random.pick([1, 20, 400])
     if (random.chance(0.06)) return random.pick([12_000, slowMs, this.#outside.scenario.longestMs])
     return random.chance(0.3) ? undefined : random.pick([0, 1, 20, 90, 1_500])

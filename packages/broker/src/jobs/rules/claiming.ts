@@ -311,6 +311,7 @@ export function undoStart(store: Store, job: Job): void {
 
 function claimedJobOf(store: Store, job: Job, groups?: number): Writable<ClaimedJob> {
   const { data, key, headers } = rawPayloadOf(store, job)
+  const wake = job.extras?.wake?.[0] === job.start - 1 ? job.extras.wake : undefined
   return {
     claim: [job.number, job.start],
     id: job.id,
@@ -329,7 +330,8 @@ function claimedJobOf(store: Store, job: Job, groups?: number): Writable<Claimed
     stepEnds: job.extras?.stepEnds,
     replay: job.extras?.replay,
     isLate: job.extras?.isLate,
-    patienceMs: job.extras?.wake?.[0] === job.start - 1 ? job.extras.wake[1] : undefined,
+    patienceMs: wake?.[1],
+    overtaking: wake?.[2],
     output: writtenOutputOf(store, job),
     logLines: job.extras?.logLines,
     hasDependencies: job.extras?.pending === undefined ? undefined : true,

@@ -157,7 +157,8 @@ export function wakeJob(store: Store, given: JobOperations['wake'][0]): boolean 
   if (job === undefined || isFinal(job.state)) return false
   // Other workers may have tried a held job since.
   if (job.start !== start && job.extras?.stepHold === undefined) return false
-  extrasOf(job).wake = [job.start, given.patienceMs]
+  const { patienceMs, overtaking } = given
+  extrasOf(job).wake = overtaking ? [job.start, patienceMs, overtaking] : [job.start, patienceMs]
   endStepHold(store, job)
   if (job.state === 'suspended') resumeJob(store, job)
   else saveJob(store, job)

@@ -9,6 +9,7 @@ import type {
   JobAddress,
   JobRules,
   JobState,
+  Overtaking,
   ResultPlace,
 } from '@klamm/protocol/jobs'
 import { FieldReader, type Fields, jsonOf } from '../table/core/fields.ts'
@@ -143,8 +144,8 @@ export interface Extras {
   supersededBy?: string | undefined
   /** The version that its handler sees, once `rules.version` has been raised above that. */
   ownVersion?: number | undefined
-  /** The last `wake`: the start that it named, and its `patienceMs`. */
-  wake?: readonly [start: number, patienceMs: number] | undefined
+  /** The last `wake`: the start that it named, and what it has left for the next one. */
+  wake?: readonly [start: number, patienceMs: number, overtaking?: Overtaking] | undefined
   /** The worker in which the handler of a suspended job may yet go on, and the job's deadline. */
   watch?: readonly [worker: string, suspendedAt: number, deadline: number] | undefined
   /** The number of its next log line. */
@@ -236,7 +237,7 @@ export interface Job {
   suspicion: number
   /** The length of its payload, result and details. */
   length: number
-  /** For how long from `addedAt` it has reserved its id at most; 0 without such a limit. */
+  /** Its id's window from `addedAt`: 1 if that is only until it has finished, 0 if it has none. */
   reservedMs: number
   /** Its own options, which override the queue's. */
   rules: JobRules | undefined

@@ -5,7 +5,7 @@
 import type { Clock } from '@klamm/base/env'
 import { unknownOptionOf } from '@klamm/base/options'
 import type { StepHold } from '@klamm/protocol/job-holds'
-import type { JobStep } from '@klamm/protocol/jobs'
+import type { JobStep, Overtaking } from '@klamm/protocol/jobs'
 import { formatValue } from '../../option-checks.ts'
 import { warnOnce } from '../../warn-once.ts'
 import { inMs, msOf } from '../common/durations.ts'
@@ -187,6 +187,8 @@ export class HandlerSteps implements Run {
   /** Call when the handler has thrown, and await it before the error ends the attempt. */
   async threw(error: unknown): Promise<void> {
     if (!this.#isRunning()) return await this.#replaced
+    // The other branches of a `Promise.all` go on, and a trial must see their calls.
+    if (this.history.trial && !this.machine.returned()) await this.turns.completion()
     const { passed } = this.machine.replay
     this.#setUnreached(this.failures.isFromInserted(error) ? undefined : this.machine.unreached)
     if (this.machine.isBusy) await this.turns.drain()
@@ -234,11 +236,11 @@ export class HandlerSteps implements Run {
     this.host.release()
   }
 
-  rerun(step: string, patienceMs: number): void {
+  rerun(step: string, patienceMs: number, overtaking?: Overtaking): void {
     const names = this.#waitingNames
     const replace = async (): Promise<void> => {
       this.close()
-      await this.host.rerun(patienceMs)
+      await this.host.rerun(patienceMs, overtaking)
       this.host.suspend(names.length > 0 ? names : [step])
     }
     this.#replaced = replace()

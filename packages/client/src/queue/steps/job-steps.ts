@@ -8,6 +8,7 @@ import {
   type JobStep,
   jobBackoffOf,
   jobLimits,
+  type Overtaking,
   type StepStart,
   type StepWait,
 } from '@klamm/protocol/jobs'
@@ -66,6 +67,8 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   /** These two are for the outcome of the attempt. */
   waits: readonly StepWait[] = []
   heldAt: StepHold | undefined
+  /** Set it before `open`. */
+  tried: StepHistory['tried'] = 'not yet'
   methods: JobMethods | undefined
   readonly wakeJob: AttemptSteps['wakeJob']
   readonly #settings: ReplaySettings
@@ -127,6 +130,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
       ...historyOf(this.held.job, this.#settings, steps),
       hasSerializer: format.serde !== undefined,
       timeoutMs: this.run?.timeoutMs,
+      tried: this.tried,
     }
   }
 
@@ -306,10 +310,12 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     this.wakeJob(this.token, patienceMs)
   }
 
-  async rerun(patienceMs: number): Promise<void> {
+  async rerun(patienceMs: number, overtaking?: Overtaking): Promise<void> {
     const { claim } = this.held.job
     const wake = { op: 'wake', claim, patienceMs: Math.min(patienceMs, maxTimerMs) } as const
-    await this.send(wake).catch(this.failed).catch(ignore)
+    // A leader of the last release refuses the field. The runs then ask until it is upgraded.
+    const sent = overtaking && this.send({ ...wake, overtaking }).catch(() => this.send(wake))
+    await (sent ?? this.send(wake)).catch(this.failed).catch(ignore)
   }
 
   halt(message: string): void {

@@ -2,6 +2,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { StepHold } from '@klamm/protocol/job-holds'
+import type { Overtaking } from '@klamm/protocol/jobs'
 import type { RunMachine } from './core/run-machine.ts'
 import type { LimiterSlots } from './limiter-slots.ts'
 import type { ReportPlaces } from './report-places.ts'
@@ -38,5 +39,5 @@ export interface Run {
   /** The machine no longer waits for the step that was missing. */
   skipped(): void
   /** Ends the run, and has the job replayed at once. `step` is any stored step. */
-  rerun(step: string, patienceMs: number): void
+  rerun(step: string, patienceMs: number, overtaking?: Overtaking): void
 }

@@ -2,12 +2,13 @@
 // attempt that stores its steps. All arguments and results can be copied between threads.
 
 import type { StepHold } from '@klamm/protocol/job-holds'
-import type { JobStep, StepStart, StepUndo } from '@klamm/protocol/jobs'
+import type { JobStep, Overtaking, StepStart, StepUndo } from '@klamm/protocol/jobs'
 import type { ErrorFields } from '../errors/thrown.ts'
 import type { WritePlace } from '../output/write-place.ts'
 import type { QueueReference, StepOptions, Steps } from '../types/flow-types.ts'
 import type { ErrorList, ReplayOptions } from '../types/replay-types.ts'
 import type { Job } from '../types/types.ts'
+import type { TrialResult } from './core/order-trial.ts'
 
 /** The arguments are the user's, and not validated yet. */
 export type StepRequest = StepStart & {
@@ -40,6 +41,10 @@ export interface StepHistory {
   readonly isUnmarked?: boolean
   /** The steps are those of a failed attempt, and none starts. See `failed-attempts.ts`. */
   readonly isRehearsal?: boolean | undefined
+  /** Set if that rehearsal is an `OrderTrial`. */
+  readonly trial?: Overtaking | undefined
+  /** Of the trial before this run. Undefined if the run cannot ask for one. */
+  readonly tried?: TrialResult | 'not yet' | undefined
   readonly removedSteps?: ReplayOptions['removedSteps']
   /** Without their values. */
   readonly steps: readonly JobStep[]
@@ -123,7 +128,7 @@ export interface StepHost {
   /** The handler has gone on after `suspend` or `hold`. */
   wake(patienceMs: number): void
   /** Call before `suspend`, so that the job runs again at once. */
-  rerun(patienceMs: number): Promise<void>
+  rerun(patienceMs: number, overtaking?: Overtaking): Promise<void>
   /** Fails the attempt for good, whatever the handler does. */
   halt(message: string): void
   /** Call before the handler's error ends the attempt. */

@@ -156,10 +156,11 @@ export class StepTurns {
       return
     }
     if (this.#waitsForSlot(name)) return
-    if (isFixed) this.#winnerDueMs = undefined
     const hold = machine.timedOut()
     if (hold === undefined) return
+    if (isFixed) this.#winnerDueMs = undefined
     if (hold === 'skipped') this.#run.skipped()
+    else if ('uncalled' in hold) this.#run.rerun(hold.end, history.patienceMs, hold)
     else if (undo?.isHopeless) undo.endReplay()
     else this.#run.hold(hold)
   }

@@ -1,9 +1,10 @@
 // Replays a job's failed attempts before its handler runs, to find a renamed step that would repeat
-// a finished one (docs/internals/design/steps.md#renamed-steps). Nothing starts or is stored.
+// a finished one (docs/internals/design/steps.md#renamed-steps), or a race whose winner is late.
+// Nothing starts or is stored.
 
 import type { StepHold } from '@klamm/protocol/job-holds'
 import type { ClaimedJob } from '@klamm/protocol/jobs'
-import { historyOf, rehearsalsOf } from '../steps/host/replay-inputs.ts'
+import { historyOf, rehearsalsOf, trialsOf } from '../steps/host/replay-inputs.ts'
 import type { AttemptSteps } from '../steps/step-host.ts'
 import { checkStep } from '../steps/step-requests.ts'
 import type { Attempt, AttemptContext } from './attempt.ts'
@@ -19,19 +20,26 @@ export function afterRehearsals<Data, Result>(
 ): Runner<Data, Result> {
   const { runner } = context.worker
   const rehearsals = rehearsalsOf(attempt.held.job)
-  if (rehearsals.length === 0) return runner
+  const { overtaking } = attempt.held.job
+  if (rehearsals.length === 0 && overtaking === undefined) return runner
   return async run => {
     for (const forms of rehearsals) {
       let hold: StepHold | undefined
       for (const job of forms) {
-        hold = await rehearse(context, attempt, job, settings, run)
-        run.context.signal.throwIfAborted()
+        ;({ hold } = await rehearse(context, attempt, job, settings, run))
         if (hold === undefined) break
       }
       if (hold === undefined) continue
       run.steps.hold(hold)
       return undefined as Result
     }
+    let disturbed: string | undefined
+    for (const job of trialsOf(attempt.held.job)) {
+      const { hold, hasCaughtUp } = await rehearse(context, attempt, job, settings, run)
+      disturbed = hasCaughtUp ? undefined : (hold?.step ?? overtaking?.uncalled[0])
+      if (hasCaughtUp) break
+    }
+    if (overtaking !== undefined) attempt.steps.tried = { disturbed }
     return await runner(run)
   }
 }
@@ -43,7 +51,7 @@ async function rehearse<Data, Result>(
   job: ClaimedJob,
   settings: RunSettings,
   outer: JobRun<Data, Result>,
-): Promise<StepHold | undefined> {
+): Promise<{ hold: StepHold | undefined; hasCaughtUp: boolean }> {
   const { format, context } = store
   const { token, wakeJob, errors, methods: own } = attempt.steps
   const stored = (job.steps ?? []).map(step => ({ ...step, value: undefined }))
@@ -60,10 +68,11 @@ async function rehearse<Data, Result>(
   const methods = { log: nothing, write: nothing, updateProgress: nothing, dependencies }
   const end = (): void => run.suspend()
   let hold: StepHold | undefined
+  let hasCaughtUp = false
   const steps: AttemptSteps = {
     ...{ token, wakeJob, errors, methods },
     ...{ prepare: nothing, save: nothing, savePatch: nothing, rerun: nothing, watch: nothing },
-    ...{ registerUndo: nothing, endUndo: nothing, setUnreached: nothing, judge: nothing },
+    ...{ registerUndo: nothing, endUndo: nothing, judge: nothing },
     ...{ suspend: end, release: end, halt: end },
     open: () => history,
     begin: async request => checkStep(request),
@@ -73,6 +82,9 @@ async function rehearse<Data, Result>(
     fail: () => new Promise(() => {}),
     extendTimeout: ms => run.extendTimeout(ms),
     wake: patienceMs => wakeJob(token, patienceMs),
+    setUnreached(step) {
+      hasCaughtUp = step === undefined
+    },
     hold(found) {
       hold = found
       end()
@@ -93,7 +105,8 @@ async function rehearse<Data, Result>(
   await ended.promise
   signal.removeEventListener('abort', abort)
   outer.leftovers.push(...run.leftovers)
-  return hold
+  signal.throwIfAborted()
+  return { hold, hasCaughtUp }
 }
 
 async function nothing(): Promise<void> {}

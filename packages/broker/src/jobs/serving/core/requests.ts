@@ -25,6 +25,7 @@ import {
   jobStates,
   jobLimits as limits,
   type NewJob,
+  type Overtaking,
   type SchedulerDefinition,
   type StateChange,
   type StepFailure,
@@ -144,6 +145,8 @@ const stepStart = {
   namesakes: optional(list(name, limits.namesakes)),
   replay: optional(oneOf(['exact'])),
 }
+
+const overtaking = object<Overtaking>({ end: name, uncalled: list(name, limits.uncalledSteps) })
 
 const wait = tagged<StepWait, 'kind'>('kind', {
   sleep: { ...stepStart, ms: duration, until: optional(time) },
@@ -283,7 +286,7 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     registerUndo: { claim, name, replay: stepStart.replay },
     endUndo: { claim, name },
     startWaits: { claim, waits: list(wait, limits.steps) },
-    wake: { claim, patienceMs: duration },
+    wake: { claim, patienceMs: duration, overtaking: optional(overtaking) },
     importDead: {
       source: name,
       offset: counter,

@@ -2,7 +2,7 @@
 // tells a renamed step in a `finally` from the step of a `catch` that the retry rightly leaves out
 // (docs/internals/design/steps.md#renamed-steps). Job threads import this file.
 
-import type { FollowedFailure, JobStep } from '@klamm/protocol/jobs'
+import type { FollowedFailure, JobStep, Overtaking } from '@klamm/protocol/jobs'
 
 const never = Number.POSITIVE_INFINITY
 /** Bounds the replays that precede a run. */
@@ -44,11 +44,42 @@ export function stepsIn(steps: readonly JobStep[], attempt: FailedAttempt): JobS
     const { name, kind, startedAt, order = never, firstOrder, followed, gapMs } = step
     if (order <= attempt.lastEnd)
       return attempt.followers.has(step) ? { ...step, mayMove: undefined } : step
-    const latest = followed?.findLast(({ lastEnd }) => lastEnd <= attempt.lastEnd)
+    // A failure that this attempt has not thrown may be repeated after a later one.
+    const latest = followed?.findLast(failure => failure.order <= attempt.lastEnd)
     if (latest === undefined) return { name, kind, startedAt }
     const { after, thrown } = latest
     const failure = { failedAt: startedAt, order: firstOrder, error: '', thrown }
     return { name, kind, startedAt, after, gapMs, ...failure }
   })
   return [...then, ...(attempt.refused ?? [])]
+}
+
+/**
+ * For an `OrderTrial`: the attempt in which the first uncalled step has ended, unless its failure
+ * is not kept. Its steps also have the results that have come since, apart from the retried ones.
+ */
+export function overtakenAttempt(
+  steps: readonly JobStep[],
+  { uncalled }: Overtaking,
+): readonly [FailedAttempt, JobStep[]] | undefined {
+  const winner = steps.findLast(({ name }) => name === uncalled[0])
+  const attempts = failedAttempts(steps).sort((a, b) => a.lastEnd - b.lastEnd)
+  const attempt = winner && attempts.find(({ followers }) => followers.has(winner))
+  if (attempt === undefined) return undefined
+  const then = stepsIn(steps, attempt)
+  // Two branches that throw also race, to reject a `Promise.all`, and that order need not stay.
+  if (hasOtherFailure(then, attempt)) return undefined
+  for (const [i, step] of steps.entries()) {
+    const { name, after = 0, order = never, endedAt, error, firstOrder } = step
+    if (order <= attempt.lastEnd || firstOrder !== undefined) continue
+    const isOwn = after <= attempt.lastEnd
+    if (uncalled.includes(name)) then[i] = { ...(then[i] as JobStep), ...(isOwn && { after }) }
+    else if (endedAt !== undefined && error === undefined) then[i] = step
+  }
+  return [attempt, then]
+}
+
+/** Whether another step has failed since the call of the one whose failure is repeated. */
+function hasOtherFailure(steps: readonly JobStep[], { after = 0 }: FailedAttempt): boolean {
+  return steps.filter(({ error, order = 0 }) => error !== undefined && order > after).length > 1
 }

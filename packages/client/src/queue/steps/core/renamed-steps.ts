@@ -29,11 +29,13 @@ export function besideFailures(steps: readonly JobStep[]): JobStep[] {
   return movable.filter(step => step.error === undefined && !caused.has(step))
 }
 
-/** The movable steps that began right after a repeated failure, and their followers. */
-export function followersOfFailures(steps: readonly JobStep[]): Set<JobStep> {
-  const ends = new Set(steps.map(({ order }) => order))
+/** The movable steps that the same repeated failure has led to as this one, if one has. */
+export function followersOfFailure(steps: readonly JobStep[], step: JobStep): Set<JobStep> {
   const movable = steps.filter(({ mayMove }) => mayMove)
-  return chainFrom(movable, ({ after }) => !ends.has(after))
+  const byEnd = new Map(steps.map(each => [each.order, each]))
+  let first: JobStep | undefined = step
+  while (first?.after && byEnd.has(first.after)) first = byEnd.get(first.after)
+  return chainFrom(movable, ({ after }) => after === first?.after)
 }
 
 /** The movable steps that began together with this one, and those that have followed them. */

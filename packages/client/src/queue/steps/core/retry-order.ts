@@ -2,12 +2,14 @@
 // (docs/internals/design/steps.md#retried-failures). The retried step ends in the place of its
 // failure, and later ends wait for the movable steps that had begun before them.
 
-import type { JobStep } from '@klamm/protocol/jobs'
-import { followersOf, followersOfFailures } from './renamed-steps.ts'
+import type { JobStep, Overtaking } from '@klamm/protocol/jobs'
+import { followersOf, followersOfFailure } from './renamed-steps.ts'
 
 const never = Number.POSITIVE_INFINITY
 /** How long an end waits for a step that may have beaten it, or may belong to a `catch`. */
 const winnerMs = 30_000
+/** As `jobLimits.uncalledSteps`, which job threads do not import. */
+const maxUncalled = 32
 /** See `StepStart.namesakes`. */
 export const caughtUp = 'klamm.caughtUp'
 
@@ -39,8 +41,18 @@ export class RetryOrder {
   #minGapMs = 0
   /** No end has come before a step that it waits for. */
   #isInOrder = true
+  /** The run before this one has had the wait for a winner, and an `OrderTrial` has followed. */
+  readonly #isTried: boolean
+  /** The open steps that only the retry has called, after a retried end or one of their kind. */
+  readonly #ownPath = new Set<string>()
+  #isOnOwnPath = false
 
-  constructor(steps: readonly JobStep[], isRemoved: ((name: string) => boolean) | undefined) {
+  constructor(
+    steps: readonly JobStep[],
+    isRemoved: ((name: string) => boolean) | undefined,
+    isTried: boolean,
+  ) {
+    this.#isTried = isTried
     const kept = steps.filter(({ name }) => !isRemoved?.(name))
     const retried = kept.filter(({ firstOrder }) => firstOrder !== undefined)
     const ends = new Set(retried.map(({ order }) => order))
@@ -109,6 +121,8 @@ export class RetryOrder {
 
   /** Call after `begun`. `isPrompt`: in the turn of the last end. */
   timed(name: string, isPrompt: boolean): void {
+    const isKnown = (): boolean => this.#steps.some(({ namesakes }) => namesakes?.includes(name))
+    if (this.#isOnOwnPath && !this.#reactions.has(name) && !isKnown()) this.#ownPath.add(name)
     if (!isPrompt) this.#late?.add(name)
     else if (this.#isAfterRetried && this.#reaction.hasNew) this.#late = undefined
   }
@@ -154,6 +168,7 @@ export class RetryOrder {
     this.#isInOrder &&= this.holderOf(end) === undefined
     const retried = this.#called.get(end.name)
     if (retried !== undefined) this.#stopWaiting(retried)
+    this.#isOnOwnPath = this.#ownPath.delete(end.name) || retried !== undefined
     this.#isAfterRetried = retried !== undefined
     this.#reaction = { hasNew: false }
     this.#answers.set(end.order, this.#reaction)
@@ -173,13 +188,13 @@ export class RetryOrder {
 
   /**
    * Whether the uncalled step has surely won that race: a run has caught up, or both followed
-   * the failure. A new call in the place of either shows that the handler has taken another path.
+   * one failure. A new call in the place of either shows that the handler has taken another path.
    */
   hasLostTo(winner: JobStep, end: JobStep): boolean {
     const isProof = ({ namesakes, mayMove, after = 0 }: JobStep) =>
       namesakes?.includes(caughtUp) && !mayMove && after >= (winner.after ?? never)
     if (this.#steps.some(isProof)) return this.#hasGoneOn(winner, end)
-    const followers = followersOfFailures(this.#steps)
+    const followers = followersOfFailure(this.#steps, winner)
     if (!followers.has(this.#rowOf(end) ?? end) || !followers.has(winner)) return false
     const reactions = [this.#reactions.get(end.name), this.#answers.get(winner.after)]
     return !reactions.some(each => each?.hasNew) && this.#hasGoneOn(winner, end)
@@ -203,13 +218,36 @@ export class RetryOrder {
   /** Undefined unless the end may have lost a race, and the job is not held for that. */
   waitForWinnerMs(winner: JobStep, end: JobStep): number | undefined {
     if (!this.#mayHaveLostTo(winner, end) || this.hasLostTo(winner, end)) return undefined
+    return this.#isTried || !this.#isUndecided(winner, end) ? 0 : winnerMs
+  }
+
+  /** Whether the end may have lost a race, and no earlier run has gone on without the winner. */
+  #isUndecided(winner: JobStep, end: JobStep): boolean {
     const hasWaited = ({ after = 0, gapMs = 0 }: JobStep): boolean =>
       gapMs >= winnerMs && after >= (end.order ?? never)
-    return this.#steps.some(hasWaited) ? 0 : winnerMs
+    if (!this.#mayHaveLostTo(winner, end) || this.hasLostTo(winner, end)) return false
+    return !this.#steps.some(hasWaited)
+  }
+
+  /** For an end that has waited in vain: set if an `OrderTrial` must tell whether it may pass. */
+  doubtAbout(winner: JobStep, end: JobStep): Overtaking | undefined {
+    // A trial has only the failure of a retried step, and a failure also ends a `Promise.all`.
+    if (end.error !== undefined || this.isRetried(end.name)) return undefined
+    if (!this.#isUndecided(winner, end)) return undefined
+    // The retry waits on a path of its own, which a deadline must be able to end.
+    if ([...this.#ownPath].some(name => name !== end.name)) return undefined
+    const followers = followersOf(this.#steps, winner)
+    const isOvertaken = (step: JobStep, { after = 0 } = step): boolean =>
+      followers.has(step) || (after >= (winner.after ?? 0) && after < (end.order ?? 0))
+    const rest = [...this.#skipped, ...this.#movable].filter(step => step !== winner)
+    const uncalled = [winner, ...rest.filter(step => isOvertaken(step))].slice(0, maxUncalled)
+    // Whatever has rested on the winner's end has been called without it.
+    if (!uncalled.some(({ after = 0 }) => after >= (winner.order ?? never))) return undefined
+    return { end: end.name, uncalled: uncalled.map(({ name }) => name) }
   }
 
   timedOut(holder: JobStep, end: JobStep): void {
-    this.#minGapMs ||= this.waitForWinnerMs(holder, end) ?? 0
+    if (this.#isUndecided(holder, end)) this.#minGapMs = winnerMs
     this.#hasWaited ||= this.#hasGoneOn(holder, end)
     if (this.#mayBeLateRival(holder, end)) this.#late = undefined
     this.#isInOrder = false

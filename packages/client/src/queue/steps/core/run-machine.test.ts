@@ -78,6 +78,7 @@ function input(machine: RunMachine<Call>, command: ScriptCommand): string | unde
     timeout: () => {
       const hold = machine.timedOut()
       if (hold === undefined || hold === 'skipped') return hold ?? 'not yet'
+      if ('uncalled' in hold) return `may ${hold.end} overtake ${hold.uncalled}?`
       return `${hold.step} is ${hold.reason}${hold.newStep ? `, and ${hold.newStep} is new` : ''}`
     },
   }

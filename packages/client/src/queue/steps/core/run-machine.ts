@@ -5,7 +5,8 @@
 
 import { assert } from '@klamm/base/assert'
 import { holdErrorLength, type StepHold } from '@klamm/protocol/job-holds'
-import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
+import type { JobStep, Overtaking, StepUndo } from '@klamm/protocol/jobs'
+import { OrderTrial, type TrialResult } from './order-trial.ts'
 import { type Branch, Patches, type PatchRules } from './patches.ts'
 import { besideFailures, followersOf } from './renamed-steps.ts'
 import { caughtUp } from './retry-order.ts'
@@ -23,6 +24,8 @@ export interface RunSettings {
   /** See `StepHistory`. */
   readonly isUnmarked?: boolean | undefined
   readonly isRehearsal?: boolean | undefined
+  readonly trial?: Overtaking | undefined
+  readonly tried?: TrialResult | 'not yet' | undefined
   readonly isRemoved?: ((name: string) => boolean) | undefined
   /** See `ClaimedJob`. */
   readonly interrupted?: readonly string[] | undefined
@@ -120,11 +123,14 @@ export class RunMachine<C extends Call> {
   #isProbe = false
   /** After a failure: the calls without a row when the handler got the end at its position. */
   #rivals: string[] = []
+  readonly #trial: OrderTrial<C> | undefined
 
   constructor(settings: RunSettings) {
-    const { steps, isRemoved, undo } = settings
+    const { steps, isRemoved, undo, trial, tried } = settings
     this.#settings = settings
-    this.replay = new StepReplay(steps, isRemoved)
+    this.replay = new StepReplay(steps, isRemoved, !trial && { isTried: typeof tried === 'object' })
+    this.#trial = trial && new OrderTrial(steps, trial)
+    this.replay.stopExpecting(this.#trial?.unexpected ?? [])
     this.#isRemoved = isRemoved
     this.#undos = undo && new Map(undo.map(({ name, rank }) => [name, rank]))
     this.#isUndoing = undo !== undefined && this.missingUndo === undefined
@@ -202,6 +208,7 @@ export class RunMachine<C extends Call> {
 
   /** The first stored step that the run has yet to replay. */
   get unreached(): string | undefined {
+    if (this.#trial !== undefined) return this.#trial.missing?.name
     return this.#mismatched ?? this.replay.missing?.name
   }
 
@@ -252,6 +259,9 @@ export class RunMachine<C extends Call> {
     this.#calls.set(call.name, call)
     if (isAdded && call.kind === 'run' && !call.isInner && this.replay.isBetweenSteps)
       this.#leading = (this.#leading ?? new Set()).add(call)
+    this.#trial?.begun(call.name, stored)
+    if (this.#trial?.missing === undefined) this.#releasePostponed()
+    if (hasEnded(stored) && this.#trial?.postpones(stored, call)) return 'replay'
     if (hasEnded(stored) || (isAdded && this.#undos !== undefined)) {
       this.replay.ended(hasEnded(stored) ? stored : skipped(call), call)
       return 'replay'
@@ -435,14 +445,23 @@ export class RunMachine<C extends Call> {
 
   /**
    * The run has been `blocked` for too long. Returns why to hold the job, if that is due, or
-   * `skipped` if the run no longer waits for a step that may never be called.
+   * `skipped` if the run no longer waits for a step that may never be called, or what an
+   * `OrderTrial` must find out before the next run.
    */
-  timedOut(): StepHold | 'skipped' | undefined {
+  timedOut(): StepHold | 'skipped' | Overtaking | undefined {
     const { heldBack, retries } = this.replay
+    if (this.#trial?.missing !== undefined) {
+      if (this.#releasePostponed()) return 'skipped'
+      return this.isBusy ? undefined : { step: this.#trial.missing.name, reason: 'missing' }
+    }
     if (heldBack !== undefined && retries !== undefined && this.#hold === undefined) {
       if (this.replay.allowPassing()) return 'skipped'
       const { holder, end } = heldBack
-      if (retries.hasLostTo(holder, end))
+      const { tried } = this.#settings
+      const doubt = this.#undos ? undefined : retries.doubtAbout(holder, end)
+      if (doubt !== undefined && tried === 'not yet') return this.isBusy ? undefined : doubt
+      const disturbed = typeof tried === 'object' ? tried.disturbed : undefined
+      if (retries.hasLostTo(holder, end) || doubt?.uncalled.some(name => name === disturbed))
         return this.isBusy ? undefined : { step: holder.name, reason: 'missing' }
       retries.timedOut(holder, end)
       this.#isProbe &&= retries.unfinished !== undefined
@@ -473,6 +492,13 @@ export class RunMachine<C extends Call> {
     // If a stored step is missing too, the call need not be new: an abort can leave it unstored.
     if (newStep && this.replay.missing === undefined) return { step: newStep, reason: 'added' }
     return { step: missing.name, reason: 'missing', ...(newStep && { newStep }) }
+  }
+
+  /** Returns true if that gives the handler an end. */
+  #releasePostponed(): boolean {
+    const ends = this.#trial?.release()
+    for (const [step, call] of ends ?? []) this.replay.ended(step, call)
+    return !!ends?.length
   }
 
   /** Whether this is a retried step whose function is running, or in a back-off. */
@@ -511,7 +537,7 @@ export class RunMachine<C extends Call> {
   }
 
   get #missing(): Missing | undefined {
-    const stored = this.replay.missing
+    const stored = this.replay.missing ?? this.#trial?.missing
     if (stored === undefined && this.#isProbe) return this.replay.retries?.unfinished
     if (stored !== undefined || this.#undos === undefined) return stored
     const name = this.missingUndo
@@ -520,7 +546,7 @@ export class RunMachine<C extends Call> {
 
   get #isAnswerDue(): boolean {
     if (this.#waiting.size > 0 || this.replay.hasReady || this.hasDeferred) return true
-    return this.#hasReturned || this.#hasIgnored
+    return this.#hasReturned || this.#hasIgnored || this.#trial?.hasWaiting === true
   }
 
   #takeDeferred(): readonly C[] {

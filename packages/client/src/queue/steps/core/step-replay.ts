@@ -46,7 +46,12 @@ export class StepReplay<Call> {
   /** The stored steps that the handler may or may not begin, and has not. */
   readonly #movable: Set<JobStep | undefined> | undefined
 
-  constructor(steps: readonly JobStep[], isRemoved?: (name: string) => boolean) {
+  /** With `retries` false, the ends of retried steps keep their stored order. */
+  constructor(
+    steps: readonly JobStep[],
+    isRemoved?: (name: string) => boolean,
+    retries: { readonly isTried: boolean } | false = { isTried: false },
+  ) {
     this.#steps = steps
     for (const step of steps) {
       this.putBack(step)
@@ -56,8 +61,8 @@ export class StepReplay<Call> {
       else if (step.after !== undefined) this.#expected.push(step)
     }
     // A movable step that ends in the retry gets a fixed place, and may have been the only one.
-    if (this.#movable !== undefined || steps.some(({ firstOrder }) => firstOrder !== undefined))
-      this.retries = new RetryOrder(steps, isRemoved)
+    if (retries && (this.#movable || steps.some(({ firstOrder }) => firstOrder !== undefined)))
+      this.retries = new RetryOrder(steps, isRemoved, retries.isTried)
     if (this.#stored.size < steps.length)
       for (const calls of this.#stored.values()) calls.sort(byLastCall)
     this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))

@@ -4,12 +4,18 @@
 import type { ClaimedJob, JobStep } from '@klamm/protocol/jobs'
 import { type ErrorFields, errorText, isUnrecoverable } from '../../errors/thrown.ts'
 import { matcherOf, type ReplaySettings } from '../../options/replay-options.ts'
-import { failedAttempts, hasGonePast, stepsIn } from '../core/failed-attempts.ts'
+import {
+  type FailedAttempt,
+  failedAttempts,
+  hasGonePast,
+  overtakenAttempt,
+  stepsIn,
+} from '../core/failed-attempts.ts'
 import { type FailedRun, sourceOf } from '../core/failed-runs.ts'
 import { StepReplay } from '../core/step-replay.ts'
 import type { StepHistory, Verdict } from '../step-host.ts'
 
-type Job = Omit<ClaimedJob, 'claim' | 'data'> & Pick<StepHistory, 'isRehearsal'>
+type Job = Omit<ClaimedJob, 'claim' | 'data'> & Pick<StepHistory, 'isRehearsal' | 'trial'>
 
 /** How far a run has got. */
 export interface RunPlace {
@@ -35,9 +41,9 @@ export function historyOf(
   settings: ReplaySettings,
   steps: readonly JobStep[],
 ): StepHistory {
-  const { patienceMs = 0, undo, interrupted, isRehearsal } = job
+  const { patienceMs = 0, undo, interrupted, isRehearsal, trial } = job
   const { removedSteps } = settings.changesOf?.(job.name) ?? settings
-  const given = { interrupted, patienceMs, undo, isRehearsal }
+  const given = { interrupted, patienceMs, undo, isRehearsal, trial }
   return { steps, isUnmarked: isUnmarked(job), removedSteps, ...given }
 }
 
@@ -49,15 +55,19 @@ export function rehearsalsOf<Given extends Job>(job: Given): Given[][] {
   const { steps, undo } = job
   if (steps === undefined || undo !== undefined) return []
   const attempts = failedAttempts(steps).filter(attempt => !hasGonePast(steps, attempt))
-  return attempts.map(attempt => {
-    const then = { steps: stepsIn(steps, attempt), attemptsBefore: attempt.attemptsMade }
-    return [false, true].map(isLastAttempt => ({
-      ...job,
-      ...then,
-      isLastAttempt,
-      isRehearsal: true,
-    }))
-  })
+  return attempts.map(attempt => formsOf(job, attempt, stepsIn(steps, attempt)))
+}
+
+/** The same for the `OrderTrial` that the job's last run has asked for. */
+export function trialsOf<Given extends Job>(job: Given): Given[] {
+  const { steps = [], undo, overtaking: trial } = job
+  const found = trial && !undo && overtakenAttempt(steps, trial)
+  return found ? formsOf({ ...job, trial }, ...found) : []
+}
+
+function formsOf<Given extends Job>(job: Given, attempt: FailedAttempt, steps: JobStep[]): Given[] {
+  const then = { ...job, steps, attemptsBefore: attempt.attemptsMade, isRehearsal: true }
+  return [false, true].map(isLastAttempt => ({ ...then, isLastAttempt }))
 }
 
 export function failedRunOf(

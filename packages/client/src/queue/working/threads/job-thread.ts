@@ -376,7 +376,7 @@ function hostOver(
     registerUndo: name => ask('registerUndo', name),
     endUndo: name => ask('endUndo', name),
     watch: () => void ask('watch'),
-    rerun: patienceMs => ask('rerun', patienceMs),
+    rerun: (patienceMs, overtaking) => ask('rerun', patienceMs, overtaking),
     extendTimeout: ms => void ask('extendTimeout', ms),
     setUnreached: step => void ask('setUnreached', step),
     savePatch: marker => ask('savePatch', marker),

@@ -43,7 +43,7 @@ export class ThreadCalls {
       registerUndo: name => run.steps.registerUndo(name),
       endUndo: name => run.steps.endUndo(name),
       watch: () => run.steps.watch(),
-      rerun: patienceMs => run.steps.rerun(patienceMs),
+      rerun: (patienceMs, overtaking) => run.steps.rerun(patienceMs, overtaking),
       release: () => run.steps.release(),
       hold: hold => run.steps.hold(hold),
       extendTimeout: ms => run.steps.extendTimeout(ms),
