@@ -24,6 +24,7 @@ export { fromStored, toStored } from './define/stored-values.ts'
 export { diagnostics, type ProcessEvent } from './diagnostics.ts'
 export type { TopicInfo } from './metadata/topic-info.ts'
 export { pause } from './network/retry.ts'
+export { storedBefore } from './producer/send-call.ts'
 export type {
   ChangeStep,
   JobTally,

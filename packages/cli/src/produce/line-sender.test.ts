@@ -2,9 +2,12 @@
 // test controls.
 
 import { KafkaError, type ProducerRecord } from '@klamm/client'
+import { storedBefore } from '@klamm/client/internal'
 import { expect, test } from 'vitest'
 import { LineSender } from './line-sender.ts'
 import { sizeLimits } from './target-topic.ts'
+
+const target = { topic: 't', onFailure() {} }
 
 async function afterFirstLine() {
   const sends: PromiseWithResolvers<never[]>[] = []
@@ -15,9 +18,9 @@ async function afterFirstLine() {
       return response.promise
     },
   }
-  const options = { safeBytes: 2 ** 21, maxSafeBytes: 0, presumedBytes: 0, onFailure() {} }
+  const options = { safeBytes: 2 ** 21, maxSafeBytes: 0, presumedBytes: 0, ...target }
   const sender = new LineSender(producer, options)
-  const send = (line: number, bytes = 1) => sender.send(line, { topic: 't', value: '' }, bytes)
+  const send = (line: number, bytes = 1) => sender.send(line, { value: '' }, bytes)
   const first = send(1)
   await expect.poll(() => sends.length).toBe(1)
   sends[0]?.resolve([])
@@ -27,14 +30,18 @@ async function afterFirstLine() {
 
 test('the summary counts later lines that were stored, and those that may have been', async () => {
   const { sender, sends, send } = await afterFirstLine()
-  for (const line of [2, 3, 4, 5]) expect(send(line)).toBeUndefined()
-  sends[4]?.reject(new KafkaError('ERR_DELIVERY_TIMEOUT', 'late'))
-  sends[3]?.resolve([])
-  sends[2]?.reject(new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'denied'))
-  sends[1]?.resolve([])
+  for (const lines of [[2, 3, 4], [5]]) {
+    for (const line of lines) expect(send(line)).toBeUndefined()
+    sender.flush()
+  }
+  const denied = new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'denied')
+  const result = { topic: 't', partition: 0, offset: 1, timestamp: 0 }
+  storedBefore.set(denied, [result, undefined, result])
+  sends[2]?.reject(new KafkaError('ERR_DELIVERY_TIMEOUT', 'late'))
+  sends[1]?.reject(denied)
   await expect.poll(() => sender.pending).toBe(0)
   expect(sender.failure).toMatchObject({ line: 3, error: { message: 'denied' } })
-  expect(sender.summary('t', 3)).toBe(
+  expect(sender.summary(3)).toBe(
     'stopped at line 3: 3 records were stored in t, including later lines that were already ' +
       'sent, up to line 4, and 1 more record may have been stored',
   )
@@ -61,11 +68,11 @@ test.each([
 
 /** Returns how many lines were sent alone, so that the caller had to wait for their response. */
 async function sentAlone(limitBytes: number | undefined, sizes: readonly number[]) {
-  const options = { ...sizeLimits(limitBytes, false), onFailure() {} }
+  const options = { ...sizeLimits(limitBytes, false), ...target }
   const sender = new LineSender({ send: () => Promise.resolve([]) }, options)
   let count = 0
   for (const [i, bytes] of sizes.entries()) {
-    const waiting = sender.send(i + 1, { topic: 't', value: '' }, bytes)
+    const waiting = sender.send(i + 1, { value: '' }, bytes)
     if (waiting !== undefined) count += 1
     await waiting
   }

@@ -5,10 +5,12 @@
 // first record is sent alone because nothing has been accepted yet. So is any record that may
 // exceed the topic's size limit.
 
-import type { KafkaError, Producer, SingleRecord } from '@klamm/client'
+import type { KafkaError, Producer, ProducerMessage } from '@klamm/client'
+import { storedBefore } from '@klamm/client/internal'
 import { counted } from '../output.ts'
 
 export interface SenderOptions {
+  readonly topic: string
   /** Records up to this size are known to be within the topic's size limit. */
   readonly safeBytes: number
   /**
@@ -58,6 +60,8 @@ export class LineSender {
   #unconfirmed = 0
   #lastStoredLine = 0
   #wake: (() => void) | undefined
+  /** The pending records that `flush` sends together, which halves their cost. */
+  #collected = { lines: [] as number[], messages: [] as ProducerMessage[], bytes: 0 }
 
   constructor(producer: Pick<Producer, 'send'>, options: SenderOptions) {
     this.#producer = producer
@@ -65,10 +69,28 @@ export class LineSender {
   }
 
   /** When this returns a promise, the caller must await it before sending the next line. */
-  send(line: number, record: SingleRecord, bytes: number): Promise<void> | undefined {
-    if (bytes > this.#safeBytes) return this.#sendAlone(line, record, bytes)
-    this.#start(line, record, bytes)
+  send(line: number, message: ProducerMessage, bytes: number): Promise<void> | undefined {
+    if (bytes > this.#safeBytes) return this.#sendAlone(line, message, bytes)
+    this.#collect(line, message, bytes)
     return this.#isBelow(1) ? undefined : this.#until(() => this.#isBelow(0.5))
+  }
+
+  /** Call before waiting for more input. */
+  flush(): void {
+    const { lines, messages, bytes } = this.#collected
+    if (lines.length === 0) return
+    this.#collected = { lines: [], messages: [], bytes: 0 }
+    this.#producer
+      .send({ topic: this.#options.topic, messages })
+      .then(
+        () => this.#stored(lines),
+        (error: KafkaError) => this.#failed(lines, error),
+      )
+      .then(() => {
+        this.pending -= lines.length
+        this.#pendingBytes -= bytes
+        this.#wake?.()
+      })
   }
 
   /** Resolves when no record is pending, or at the first failure. */
@@ -80,7 +102,8 @@ export class LineSender {
    * Returns a message that tells the user which records were stored, given that `line` failed. Call
    * this method only when no record is pending.
    */
-  summary(topic: string, line: number): string {
+  summary(line: number): string {
+    const { topic } = this.#options
     const parts = [
       `${counted(this.stored, 'record')} ${this.stored === 1 ? 'was' : 'were'} stored in ${topic}`,
     ]
@@ -95,39 +118,38 @@ export class LineSender {
     return `stopped at line ${line}: ${parts.join(', ')}`
   }
 
-  async #sendAlone(line: number, record: SingleRecord, bytes: number): Promise<void> {
+  async #sendAlone(line: number, message: ProducerMessage, bytes: number): Promise<void> {
     const { safeBytes, maxSafeBytes, presumedBytes } = this.#options
     await this.drained()
     if (this.failure !== undefined) return
-    this.#start(line, record, bytes)
+    this.#collect(line, message, bytes)
     await this.drained()
     this.#sentAlone += 1
     const presumed = this.#sentAlone < maxSoloSends ? 0 : Math.min(2 * bytes, presumedBytes)
     this.#safeBytes = Math.max(this.#safeBytes, safeBytes, presumed, Math.min(bytes, maxSafeBytes))
   }
 
-  #start(line: number, record: SingleRecord, bytes: number): void {
+  #collect(line: number, message: ProducerMessage, bytes: number): void {
     this.pending += 1
     this.#pendingBytes += bytes
-    this.#producer.send({ topic: record.topic, messages: [record] }).then(
-      () => {
-        this.stored += 1
-        this.#lastStoredLine = Math.max(this.#lastStoredLine, line)
-        this.#settled(bytes)
-      },
-      (error: KafkaError) => {
-        if (isOutcomeUnknown(error)) this.#unconfirmed += 1
-        if (this.failure === undefined) this.#options.onFailure()
-        if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
-        this.#settled(bytes)
-      },
-    )
+    this.#collected.lines.push(line)
+    this.#collected.messages.push(message)
+    this.#collected.bytes += bytes
   }
 
-  #settled(bytes: number): void {
-    this.pending -= 1
-    this.#pendingBytes -= bytes
-    this.#wake?.()
+  #stored(lines: readonly number[]): void {
+    this.stored += lines.length
+    this.#lastStoredLine = Math.max(this.#lastStoredLine, lines.at(-1) ?? 0)
+  }
+
+  #failed(lines: readonly number[], error: KafkaError): void {
+    const results = storedBefore.get(error) ?? []
+    const failed = lines.filter((_, i) => results[i] === undefined)
+    const [line = 0] = failed
+    this.#stored(lines.filter((_, i) => results[i] !== undefined))
+    if (isOutcomeUnknown(error)) this.#unconfirmed += failed.length
+    if (this.failure === undefined) this.#options.onFailure()
+    if (this.failure === undefined || line < this.failure.line) this.failure = { line, error }
   }
 
   #isBelow(share: number): boolean {
@@ -135,6 +157,7 @@ export class LineSender {
   }
 
   #until(isReady: () => boolean): Promise<void> {
+    this.flush()
     return new Promise(resolve => {
       this.#wake = () => {
         if (this.failure === undefined && !isReady()) return

@@ -123,6 +123,7 @@ export class ProduceRun {
             if (waiting !== undefined) await waiting
           }
         }
+        this.#sender?.flush()
       }
     } catch (error) {
       if (signal.aborted) return undefined
@@ -153,9 +154,9 @@ export class ProduceRun {
   }
 
   #send(sender: LineSender, { key, value }: KeyAndValue): Promise<void> | undefined {
-    const { topic, partition, headers } = this.#settings
+    const { partition, headers } = this.#settings
     const bytes = (key?.length ?? 0) + value.length + this.#headerBytes
-    return sender.send(this.#line, { topic, key, value, partition, headers }, bytes)
+    return sender.send(this.#line, { key, value, partition, headers }, bytes)
   }
 
   async #open(): Promise<LineSender> {
@@ -167,6 +168,7 @@ export class ProduceRun {
     const { batchBytes, safeBytes, maxSafeBytes, presumedBytes } = this.#limits
     this.#producer = this.#kafka.producer({ acks, compression, batchBytes, deliveryTimeoutMs })
     this.#sender = new LineSender(this.#producer, {
+      topic,
       safeBytes,
       maxSafeBytes,
       presumedBytes,
@@ -189,7 +191,7 @@ export class ProduceRun {
       return
     }
     const line = failure?.line ?? this.#line
-    const summary = this.#sender?.summary(topic, line)
+    const summary = this.#sender?.summary(line)
     printStatus(`klamm: line ${line}: ${failure?.error.message ?? problem}`)
     printStatus(`klamm: ${summary ?? `stopped at line ${line}: 0 records were stored in ${topic}`}`)
     throw new Exit(failure === undefined ? 'failed' : exitOf(failure.error.code))

@@ -29,6 +29,9 @@ interface FailedAt {
   readonly mayBeStored: boolean
 }
 
+/** The results of the records that a failed call has stored all the same, by their index. */
+export const storedBefore: WeakMap<Error, readonly (RecordMetadata | undefined)[]> = new WeakMap()
+
 /**
  * Invariants: the records before index `next` have been passed to the accumulator. `#open` counts
  * the records that have been neither acknowledged nor failed. Once the promise has settled, its
@@ -212,8 +215,10 @@ export class SendCall implements CallFrame {
     if (this.#open > 0) return
     const failure = this.#firstFailure
     this.#over()
-    if (failure === undefined) this.#resolve(this.#results ?? [])
-    else this.#reject(this.explain(this.#error(failure)))
+    if (failure === undefined) return this.#resolve(this.#results ?? [])
+    const error = this.explain(this.#error(failure))
+    storedBefore.set(error, this.#results ?? [])
+    this.#reject(error)
   }
 
   #over(): void {
