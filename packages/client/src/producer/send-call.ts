@@ -215,10 +215,12 @@ export class SendCall implements CallFrame {
     if (this.#open > 0) return
     const failure = this.#firstFailure
     this.#over()
-    if (failure === undefined) return this.#resolve(this.#results ?? [])
-    const error = this.explain(this.#error(failure))
-    storedBefore.set(error, this.#results ?? [])
-    this.#reject(error)
+    if (failure === undefined) this.#resolve(this.#results ?? [])
+    else {
+      const error = this.explain(this.#error(failure))
+      storedBefore.set(error, this.#results ?? [])
+      this.#reject(error)
+    }
   }
 
   #over(): void {

@@ -2,6 +2,7 @@
 
 import type { Steps } from '@klamm/client'
 import { expect, test } from 'vitest'
+import { limiter } from '../../steps/limiter.ts'
 import { withBuilds } from '../builds.ts'
 
 interface Tools {
@@ -225,7 +226,7 @@ test('a job is held for a winner that comes after ten minutes, and then goes on'
     })
     await add()
     await rest()
-    expect((await job())?.held).toEqual({ step: 'pack', reason: 'missing' })
+    expect((await job())?.held).toMatchObject({ step: 'pack', reason: 'missing' })
     isSlow = false
     await clock.sleep(600_000)
     expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])
@@ -253,6 +254,68 @@ test.for([
     await add()
     for (let i = 0; i < 15; i++) await rest()
     expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])
+  }),
+)
+
+type Run = (name: string, ms?: number) => Promise<unknown>
+interface Branches {
+  readonly step: Steps
+  readonly run: Run
+  pause(ms: number): Promise<unknown>
+  /** Calls `then` in a `catch` that throws again. */
+  pay(then: () => Promise<unknown>): Promise<unknown>
+}
+
+const notify = (run: Run) => run('report', 100).then(() => run('mail', 100))
+
+const catches: Record<string, [minutes: number, (branches: Branches) => Promise<unknown>]> = {
+  'with a patch': [
+    1,
+    ({ step, run, pay }) => {
+      const patched = () => run('first').then(() => step.patched('p') && notify(run))
+      return Promise.all([pay(patched), step.sleep('other', 2_000)])
+    },
+  ],
+  'beside a branch with a short await': [
+    1,
+    ({ run, pay, pause }) => {
+      const other = run('other', 170).then(() => pause(60).then(() => run('next')))
+      return Promise.all([pay(() => notify(run).then(() => run('third', 200))), other])
+    },
+  ],
+  'that shares a limiter': [
+    1,
+    ({ step, run, pay }) => {
+      const limit = limiter(2)
+      const limited: Run = (name, ms) => step.withLimit(limit, () => run(name, ms))
+      const both = () => Promise.all([limited('report', 100), limited('mail', 100)])
+      return Promise.all([pay(both), limited('other', 1_000)])
+    },
+  ],
+  'whose steps depend on the other branch': [
+    20,
+    ({ step, run, pay }) => {
+      let last = 'mail'
+      const reserved = step.sleep('reserve', 2_000).then(() => (last = 'release'))
+      return Promise.all([pay(() => run('report', 100).then(() => run(last))), reserved])
+    },
+  ],
+}
+
+test.for(Object.entries(catches))('a retry gets past a catch %s', ([, [minutes, branches]]) =>
+  withBuilds({}, async ({ deploy, add, job, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      const run: Run = (name, ms = 0) => step.run(name, () => clock.sleep(ms))
+      const pay: Branches['pay'] = then =>
+        step
+          .run('pay', () => ++calls > 1 || Promise.reject(new Error('down')))
+          .catch(error => then().then(() => Promise.reject(error)))
+      await branches({ step, run, pay, pause: ms => clock.sleep(ms) })
+    })
+    await add()
+    await clock.sleep(minutes * 60_000)
+    expect(await job()).toMatchObject({ state: 'completed' })
   }),
 )
 

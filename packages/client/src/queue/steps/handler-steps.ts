@@ -439,7 +439,7 @@ export class HandlerSteps implements Run {
     }
     if (machine.hasDueUndo(call, stored)) this.undo?.found(call.request)
     if (!call.isInner) machine.replay.retries?.timed(name, this.turns.isReacting)
-    const admission = machine.begin(call, stored)
+    const admission = machine.begin(call, stored, this.#slots !== undefined)
     if (machine.unreached === undefined) this.#setUnreached(undefined)
     call.matched(stored)
     if (machine.isUndoing) this.undo?.endReplay()

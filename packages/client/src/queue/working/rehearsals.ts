@@ -34,7 +34,7 @@ export function afterRehearsals<Data, Result>(
       return undefined as Result
     }
     let disturbed: string | undefined
-    for (const job of trialsOf(attempt.held.job)) {
+    for (const job of trialsOf(attempt.held.job, settings.clock.wallMs())) {
       const { hold, hasCaughtUp } = await rehearse(context, attempt, job, settings, run)
       disturbed = hasCaughtUp ? undefined : (hold?.step ?? overtaking?.uncalled[0])
       if (hasCaughtUp) break

@@ -7,6 +7,14 @@ import type { JobStep, Overtaking } from '@klamm/protocol/jobs'
 
 const never = Number.POSITIVE_INFINITY
 
+/**
+ * How long after its last end a job is held for a trial's result. The order may have mattered only
+ * in a `catch`, and then no retry calls the step.
+ */
+export const maxTrialHoldMs = 15 * 60_000
+/** A hold with an error is offered to its workers again, which notice when that time is over. */
+export const trialHoldError = 'it may have won a race, so the other steps wait up to 15 minutes'
+
 export interface TrialResult {
   /** A step that the handler has called too early in the other order, or not at all. */
   readonly disturbed?: string | undefined
@@ -45,10 +53,14 @@ export class OrderTrial<Call> {
     return this.#waiting.length > 0
   }
 
-  /** The handler calls a step. It stays missing if it had answered a postponed end. */
-  begun(name: string, stored: JobStep | undefined): void {
+  /**
+   * The handler calls a step. It stays missing if it had answered a postponed end. After an
+   * ordinary await, or from a limiter's queue, a step follows any end.
+   */
+  begun(name: string, stored: JobStep | undefined, mayBeQueued: boolean): void {
     if (name === this.#end) this.#isEndDue = false
-    const isEarly = [...this.#postponed].some(({ order = never }) => order === stored?.after)
+    const answered = mayBeQueued || stored?.gapMs ? undefined : stored?.after
+    const isEarly = [...this.#postponed].some(({ order = never }) => order === answered)
     if (!isEarly) this.#missing = this.#missing.filter(step => step !== stored)
   }
 

@@ -240,10 +240,12 @@ export class RetryOrder {
     const isOvertaken = (step: JobStep, { after = 0 } = step): boolean =>
       followers.has(step) || (after >= (winner.after ?? 0) && after < (end.order ?? 0))
     const rest = [...this.#skipped, ...this.#movable].filter(step => step !== winner)
-    const uncalled = [winner, ...rest.filter(step => isOvertaken(step))].slice(0, maxUncalled)
+    const uncalled = [winner, ...rest.filter(step => isOvertaken(step))]
+    const last = uncalled.findLast(({ after = 0 }) => after >= (winner.order ?? never))
     // Whatever has rested on the winner's end has been called without it.
-    if (!uncalled.some(({ after = 0 }) => after >= (winner.order ?? never))) return undefined
-    return { end: end.name, uncalled: uncalled.map(({ name }) => name) }
+    if (last === undefined) return undefined
+    const named = new Set([...uncalled.slice(0, maxUncalled - 1), last])
+    return { end: end.name, uncalled: [...named].map(({ name }) => name) }
   }
 
   timedOut(holder: JobStep, end: JobStep): void {

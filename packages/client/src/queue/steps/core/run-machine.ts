@@ -6,7 +6,7 @@
 import { assert } from '@klamm/base/assert'
 import { holdErrorLength, type StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, Overtaking, StepUndo } from '@klamm/protocol/jobs'
-import { OrderTrial, type TrialResult } from './order-trial.ts'
+import { OrderTrial, type TrialResult, trialHoldError } from './order-trial.ts'
 import { type Branch, Patches, type PatchRules } from './patches.ts'
 import { besideFailures, followersOf } from './renamed-steps.ts'
 import { caughtUp } from './retry-order.ts'
@@ -249,7 +249,7 @@ export class RunMachine<C extends Call> {
   }
 
   /** The handler calls a step, for which `replay.begin` has returned `stored`. */
-  begin(call: C, stored: JobStep | undefined): Admission {
+  begin(call: C, stored: JobStep | undefined, hasLimiter = false): Admission {
     assert(this.answers(call.isInner), 'no step begins in a run that is over')
     assert(this.#abort === undefined, 'no step begins after an abort')
     assert(!this.#calls.has(call.name), 'a name has one call at a time')
@@ -259,8 +259,7 @@ export class RunMachine<C extends Call> {
     this.#calls.set(call.name, call)
     if (isAdded && call.kind === 'run' && !call.isInner && this.replay.isBetweenSteps)
       this.#leading = (this.#leading ?? new Set()).add(call)
-    this.#trial?.begun(call.name, stored)
-    if (this.#trial?.missing === undefined) this.#releasePostponed()
+    this.#begunInTrial(call.name, stored, hasLimiter)
     if (hasEnded(stored) && this.#trial?.postpones(stored, call)) return 'replay'
     if (hasEnded(stored) || (isAdded && this.#undos !== undefined)) {
       this.replay.ended(hasEnded(stored) ? stored : skipped(call), call)
@@ -294,7 +293,8 @@ export class RunMachine<C extends Call> {
       mayBegin ? options : { ...options, enabled: false },
       name => !!(this.#calls.has(name) || this.#otherNames?.has(name) || this.#isRemoved?.(name)),
     )
-    if (branch !== 'old' && !this.#otherNames?.has(marker)) this.replay.begin(marker, false)
+    if (branch !== 'old' && !this.#otherNames?.has(marker))
+      this.#begunInTrial(marker, this.replay.begin(marker, false), false)
     this.#otherNames = (this.#otherNames ?? new Set()).add(marker)
     const mayStore = this.#phase === 'running' && this.#abort === undefined
     return branch === 'store' && !mayStore ? 'new' : branch
@@ -461,8 +461,9 @@ export class RunMachine<C extends Call> {
       const doubt = this.#undos ? undefined : retries.doubtAbout(holder, end)
       if (doubt !== undefined && tried === 'not yet') return this.isBusy ? undefined : doubt
       const disturbed = typeof tried === 'object' ? tried.disturbed : undefined
-      if (retries.hasLostTo(holder, end) || doubt?.uncalled.some(name => name === disturbed))
-        return this.isBusy ? undefined : { step: holder.name, reason: 'missing' }
+      const error = doubt?.uncalled.some(name => name === disturbed) && { error: trialHoldError }
+      if (error || retries.hasLostTo(holder, end))
+        return this.isBusy ? undefined : { step: holder.name, reason: 'missing', ...error }
       retries.timedOut(holder, end)
       this.#isProbe &&= retries.unfinished !== undefined
       return 'skipped'
@@ -492,6 +493,11 @@ export class RunMachine<C extends Call> {
     // If a stored step is missing too, the call need not be new: an abort can leave it unstored.
     if (newStep && this.replay.missing === undefined) return { step: newStep, reason: 'added' }
     return { step: missing.name, reason: 'missing', ...(newStep && { newStep }) }
+  }
+
+  #begunInTrial(name: string, stored: JobStep | undefined, mayBeQueued: boolean): void {
+    this.#trial?.begun(name, stored, mayBeQueued)
+    if (this.#trial?.missing === undefined) this.#releasePostponed()
   }
 
   /** Returns true if that gives the handler an end. */

@@ -12,7 +12,8 @@ import {
   stepsIn,
 } from '../core/failed-attempts.ts'
 import { type FailedRun, sourceOf } from '../core/failed-runs.ts'
-import { StepReplay } from '../core/step-replay.ts'
+import { maxTrialHoldMs } from '../core/order-trial.ts'
+import { lastEndOf, StepReplay } from '../core/step-replay.ts'
 import type { StepHistory, Verdict } from '../step-host.ts'
 
 type Job = Omit<ClaimedJob, 'claim' | 'data'> & Pick<StepHistory, 'isRehearsal' | 'trial'>
@@ -59,9 +60,10 @@ export function rehearsalsOf<Given extends Job>(job: Given): Given[][] {
 }
 
 /** The same for the `OrderTrial` that the job's last run has asked for. */
-export function trialsOf<Given extends Job>(job: Given): Given[] {
+export function trialsOf<Given extends Job>(job: Given, wallMs: number): Given[] {
   const { steps = [], undo, overtaking: trial } = job
-  const found = trial && !undo && overtakenAttempt(steps, trial)
+  const isDue = trial && !undo && wallMs - (lastEndOf(steps)?.endedAt ?? 0) < maxTrialHoldMs
+  const found = isDue && overtakenAttempt(steps, trial)
   return found ? formsOf({ ...job, trial }, ...found) : []
 }
 
