@@ -154,6 +154,23 @@ test(
   }),
 )
 
+test.for(['redrive', 'remove'] as const)('%s reaches a dead letter whose id a later job has', op =>
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<string>('sync')
+    const ran: string[] = []
+    queue.worker(job => {
+      if (ran.push(job.data) === 1) throw new UnrecoverableError('bad')
+    })
+    const options = { jobId: 'ada', dedupFor: 'finished' } as const
+    await queue.add('sync', 'first', options)
+    await expectCounts(world, queue, { dead: 1 })
+    await queue.add('sync', 'later', { ...options, delay: '1h' })
+    expect(await queue.deadLetters[op]({ ids: ['ada', 'unknown'] })).toBe(1)
+    await expectCounts(world, queue, { delayed: 1 })
+    expect(ran).toEqual(op === 'redrive' ? ['first', 'first'] : ['first'])
+  })(),
+)
+
 test(
   'dead letters are redriven by id or all, once each, with their priority and fresh attempts',
   onStore(async (kafka, world) => {

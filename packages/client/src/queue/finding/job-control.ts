@@ -1,6 +1,6 @@
 // Changes the jobs of a job store: by id, by state, or the whole queue.
 
-import { type JobOperation, jobLimits, jobStates } from '@klamm/protocol/jobs'
+import { type JobOperation, type JobQueries, jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { eventPositionOf, parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, formatValue } from '../../option-checks.ts'
@@ -171,8 +171,30 @@ export class JobControl<Data> {
   async #handleDead(op: 'retry' | 'remove', ids: SelectedIds): Promise<number> {
     if (ids === undefined) return await this.#bulk({ action: op, state: 'dead' })
     const possible = [...ids].filter(id => id !== '' && id.length <= 4 * jobLimits.labelLength)
-    const handled = possible.map(id => this.#store.operations.everywhere({ op, id, only: 'dead' }))
-    return (await Promise.all(handled)).flat().filter(Boolean).length
+    const { leaders, operations } = this.#store
+    const handled = possible.map(id => operations.everywhere({ op, id, only: 'dead' }))
+    const counts = (await Promise.all(handled)).map(each => each.filter(Boolean).length)
+    const missed = new Set(possible.filter((_, i) => counts[i] === 0))
+    if (missed.size > 0)
+      counts.push(...(await leaders.each(at => this.#searchDead(op, missed, at))))
+    return counts.reduce((sum, count) => sum + count, 0)
+  }
+
+  /** An id names its latest job, so only the list has a dead letter whose id was used again. */
+  async #searchDead(action: 'retry' | 'remove', ids: Set<string>, at: number): Promise<number> {
+    const { leaders, operations } = this.#store
+    const query = { op: 'list', state: 'dead', order: 'oldest', limit: jobLimits.items } as const
+    let [total, cursor]: [number, string | undefined] = [0, undefined]
+    do {
+      const page: JobQueries['list'][1] = await leaders.query(at, { ...query, cursor })
+      for (const { id, number } of page.items) {
+        if (number === undefined || !ids.has(id)) continue
+        const selection = { states: ['dead'], numbers: [number] } as const
+        total += (await operations.run(at, { op: 'change', action, selection })).done
+      }
+      cursor = page.cursor
+    } while (cursor !== undefined)
+    return total
   }
 
   async #change(operation: JobOperation<'promote' | 'update' | 'signal'>): Promise<boolean> {
