@@ -257,6 +257,33 @@ test.for([
   }),
 )
 
+test.for([
+  // The failed attempt has called the winner in answer to the step of the catch, or after an await.
+  [0, 20, 10],
+  [50, 20, 45],
+  [0, 45_000, 300],
+])('a race after a catch keeps its winner, with awaits of %i and %i ms', ([firstMs, ms, seconds]) =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      let failure: unknown
+      const deadline = step.sleep('deadline', 5_000).then(() => 'cancel')
+      await step
+        .run('flaky', () => ++calls > 1 || Promise.reject(new Error('down')))
+        .catch(error => act(step, 'log').then(() => (failure = error)))
+      const pauseMs = failure === undefined ? ms : firstMs
+      if (pauseMs) await clock.sleep(pauseMs)
+      await act(step, await Promise.race([step.run('approve', () => 'ship'), deadline]))
+      if (failure !== undefined) throw failure
+    })
+    await add()
+    await clock.sleep(300_000)
+    const { addedAt = 0, finishedAt = Number.POSITIVE_INFINITY } = (await job()) ?? {}
+    expect(seen).toEqual(['log', 'ship'])
+    expect((finishedAt - addedAt) / 1_000).toBeLessThan(seconds as number)
+  }),
+)
+
 type Run = (name: string, ms?: number) => Promise<unknown>
 interface Branches {
   readonly step: Steps

@@ -60,6 +60,7 @@ export function programWithLateWinner(random: Random): Program {
     () => group('finally', group('all', caught(), random.pick([step(), caught()])), step('late')),
     () => group('finally', group('race', caught(), step()), step('late')),
     () => steps(caught(), step('late'), step()),
+    () => decide(steps(group('keep', caught()), step()), step()),
   ]
   const shape = random.pick(shapes)()
   return program(random.chance(0.5) ? shape : group('all', shape, steps(step(), step())))

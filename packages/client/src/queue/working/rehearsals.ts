@@ -39,7 +39,7 @@ export function afterRehearsals<Data, Result>(
       disturbed = hasCaughtUp ? undefined : (hold?.step ?? overtaking?.uncalled[0])
       if (hasCaughtUp) break
     }
-    if (overtaking !== undefined) attempt.steps.tried = { disturbed }
+    if (overtaking !== undefined) attempt.steps.tried = { ...overtaking, disturbed }
     return await runner(run)
   }
 }

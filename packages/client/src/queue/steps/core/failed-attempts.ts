@@ -74,7 +74,7 @@ export function overtakenAttempt(
     if (order <= attempt.lastEnd || firstOrder !== undefined) continue
     const isOwn = after <= attempt.lastEnd
     if (uncalled.includes(name)) then[i] = { ...(then[i] as JobStep), ...(isOwn && { after }) }
-    else if (endedAt !== undefined && error === undefined) then[i] = step
+    else if (endedAt !== undefined && error === undefined) then[i] = { ...step, mayMove: true }
   }
   return [attempt, then]
 }

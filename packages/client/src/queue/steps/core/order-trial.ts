@@ -15,7 +15,7 @@ export const maxTrialHoldMs = 15 * 60_000
 /** A hold with an error is offered to its workers again, which notice when that time is over. */
 export const trialHoldError = 'it may have won a race, so the other steps wait up to 15 minutes'
 
-export interface TrialResult {
+export interface TrialResult extends Pick<Overtaking, 'uncalled'> {
   /** A step that the handler has called too early in the other order, or not at all. */
   readonly disturbed?: string | undefined
 }
@@ -37,7 +37,10 @@ export class OrderTrial<Call> {
     this.#missing = steps.filter(isUncalled).sort((a, b) => (a.after ?? 0) - (b.after ?? 0))
     const first = Math.min(...this.#missing.map(({ order = never }) => order))
     this.#postponed = new Set(this.#missing)
-    this.unexpected = steps.filter(({ after = 0, mayMove }) => mayMove || after >= first)
+    // The retry has called the others, so no later end may overtake them.
+    this.unexpected = steps.filter(
+      step => step.mayMove || (isUncalled(step) && (step.after ?? 0) >= first),
+    )
     this.#end = end
     this.#isEndDue = steps.some(({ name, after = never, namesakes }) =>
       name === end ? after < first : after === first && namesakes?.includes(end),

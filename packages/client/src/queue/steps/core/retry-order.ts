@@ -160,7 +160,13 @@ export class RetryOrder {
     if (holder === undefined || !this.#mayHaveLostTo(holder, first)) return undefined
     const isLater = (end: JobStep) =>
       ((this.#rowOf(end) ?? end).after ?? 0) >= (first.order ?? never)
-    return ready.findLast(([end]) => isLater(end) && !this.#hasGoneOn(holder, end))
+    for (const each of ready.toReversed()) {
+      const [end] = each
+      if (isLater(end) && !this.#hasGoneOn(holder, end)) return each
+      // An end with a follower may itself have won a race, against the branch with the `catch`.
+      if (this.#steps.some(({ after = -1 }) => after === end.order)) break
+    }
+    return undefined
   }
 
   /** Call when the handler gets the end. */
@@ -183,7 +189,10 @@ export class RetryOrder {
   /** Whether the handler may have gone on from `winner` while the other was behind an await. */
   #mayBeLateRival({ order: won = never, mayMove }: JobStep, end: JobStep): boolean {
     if (!mayMove || !this.#late?.has(end.name)) return false
-    return (this.#rowOf(end)?.after ?? never) >= won && this.#steps.some(each => each.after === won)
+    const row = this.#rowOf(end)
+    // A step that has answered the winner's end at once has followed it.
+    if (row?.mayMove && row.after === won && row.gapMs === undefined) return false
+    return (row?.after ?? never) >= won && this.#steps.some(each => each.after === won)
   }
 
   /**

@@ -459,8 +459,9 @@ export class RunMachine<C extends Call> {
       const { holder, end } = heldBack
       const { tried } = this.#settings
       const doubt = this.#undos ? undefined : retries.doubtAbout(holder, end)
-      if (doubt !== undefined && tried === 'not yet') return this.isBusy ? undefined : doubt
-      const disturbed = typeof tried === 'object' ? tried.disturbed : undefined
+      const { uncalled = [], disturbed } = typeof tried === 'object' ? tried : {}
+      const isUntried = tried && doubt?.uncalled.some(name => !uncalled.includes(name))
+      if (isUntried) return this.isBusy ? undefined : doubt
       const error = doubt?.uncalled.some(name => name === disturbed) && { error: trialHoldError }
       if (error || retries.hasLostTo(holder, end))
         return this.isBusy ? undefined : { step: holder.name, reason: 'missing', ...error }
