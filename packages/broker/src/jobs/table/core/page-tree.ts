@@ -36,14 +36,39 @@ interface Bound {
   readonly length: number
 }
 
-/** A recently used leaf, which holds the keys in [low, high). */
-interface Finger {
-  readonly leaf: Page
-  readonly low: Bound | undefined
-  readonly high: Bound | undefined
+/** A leaf, and the range of keys that it holds. Valid until an inner page changes. */
+class Finger {
+  leaf: Page = noPage
+  /** The inner pages with the range's start and its exclusive end, where it has them. */
+  low: Page | undefined
+  lowRow = 0
+  high: Page | undefined
+  highRow = 0
   /** What `Page.find` has returned for the last key. */
-  found: number
+  found = 0
+
+  get end(): Bound | undefined {
+    return this.high && boundOf(this.high, this.highRow)
+  }
+
+  lift(): void {
+    this.leaf = noPage
+    this.low = this.high = undefined
+  }
+
+  /** Points the finger at the key. False if that belongs to another leaf. */
+  moves(key: DataView, at: number, length: number): boolean {
+    const { leaf, low, high } = this
+    if (leaf === noPage) return false
+    const found = leaf.find(key, at, length)
+    this.found = found
+    if (~found === 0 && low?.isAfter(this.lowRow, key, at, length)) return false
+    return ~found !== leaf.count || (high?.isAfter(this.highRow, key, at, length) ?? true)
+  }
 }
+
+/** The leaf of a finger that points nowhere. It is never read or changed. */
+const noPage = new Page(undefined as never, 0, true)
 
 /** The value of an inner page's row is the name of the child, as a double. */
 const nameBytes = 8
@@ -56,7 +81,10 @@ export class PageTree implements PageOwner {
   readonly #pages = new Map<number, Page>()
   /** Null for a removed page. */
   #changed = new Map<number, Page | null>()
-  /** One for each first letter of a key, since each kind of row is mostly used in key order. */
+  /**
+   * One for each first letter of a key, since each kind of row is mostly used in key order. They
+   * are reused, because they last long enough to reach V8's old generation.
+   */
   readonly #fingers = new Array<Finger | undefined>(64).fill(undefined)
   /** The key of the current search. */
   readonly #key: ByteWriter
@@ -184,7 +212,7 @@ export class PageTree implements PageOwner {
     const { bytes, length } = this.#encode(from)
     let next: Bound | undefined = { view: bytes.view, at: 0, length }
     for (let i = 0; next !== undefined; i++) {
-      const { leaf, high } = this.#descend(next.view, next.at, next.length)
+      const { leaf, end } = this.#descend(next.view, next.at, next.length)
       if (leaf.count === 0) return undefined
       const first = boundOf(leaf, 0)
       const path = this.#pathTo(first)
@@ -198,7 +226,7 @@ export class PageTree implements PageOwner {
         this.#link(parent, row, path[depth + 1] as Page)
       }
       if (i === count) return this.utf8.read(leaf.bytes.array, first.at, first.at + first.length)
-      next = high
+      next = end
     }
     return undefined
   }
@@ -225,12 +253,16 @@ export class PageTree implements PageOwner {
   onEvicted(page: Page): void {
     assert(!page.isChanged, 'a changed page must stay in memory until it is sealed')
     this.#pages.delete(page.name)
-    this.#fingers.fill(undefined)
+    this.#liftFingers()
+  }
+
+  #liftFingers(): void {
+    for (const finger of this.#fingers) finger?.lift()
   }
 
   #forgetChanges(): void {
     this.#changed = new Map()
-    this.#fingers.fill(undefined)
+    this.#liftFingers()
     this.#cache.unstoredBytes -= this.#changedBytes
     this.#changedBytes = 0
     assert(this.#cache.unstoredBytes >= 0, 'a tree must free only what it has charged')
@@ -250,12 +282,13 @@ export class PageTree implements PageOwner {
 
   #scan(from: string, to: string, visit: (leaf: Page, row: number) => boolean): void {
     const { bytes, length } = this.#encode(from)
-    let { leaf, high, found } = this.#fingerOf(bytes.view, 0, length)
+    let { leaf, high, highRow, found } = this.#fingerOf(bytes.view, 0, length)
     for (let row = found < 0 ? ~found : found; ; row = 0) {
       const end = this.#firstAtOrAfter(leaf, to)
       for (; row < end; row++) if (!visit(leaf, row)) return
       if (end < leaf.count || high === undefined) return
-      ;({ leaf, high } = this.#descend(high.view, high.at, high.length))
+      const next = boundOf(high, highRow)
+      ;({ leaf, high, highRow } = this.#descend(next.view, next.at, next.length))
     }
   }
 
@@ -268,24 +301,29 @@ export class PageTree implements PageOwner {
 
   #fingerOf(key: DataView, at: number, length: number): Finger {
     const slot = length === 0 ? 0 : key.getUint8(at) & 63
-    const last = this.#fingers[slot]
-    if (last !== undefined && moves(last, key, at, length)) return last
-    const finger = this.#descend(key, at, length)
-    this.#fingers[slot] = finger
-    return finger
+    this.#fingers[slot] ??= new Finger()
+    const finger = this.#fingers[slot]
+    return finger.moves(key, at, length) ? finger : this.#descend(key, at, length, finger)
   }
 
-  #descend(key: DataView, at: number, length: number): Finger {
-    let low: Bound | undefined
-    let high: Bound | undefined
+  #descend(key: DataView, at: number, length: number, finger = new Finger()): Finger {
+    finger.lift()
     let page = this.#page(this.#root)
     while (!page.isLeaf) {
       const row = childRow(page.find(key, at, length))
-      if (row > 0) low = boundOf(page, row)
-      if (row + 1 < page.count) high = boundOf(page, row + 1)
+      if (row > 0) {
+        finger.low = page
+        finger.lowRow = row
+      }
+      if (row + 1 < page.count) {
+        finger.high = page
+        finger.highRow = row + 1
+      }
       page = this.#child(page, row)
     }
-    return { leaf: page, low, high, found: page.find(key, at, length) }
+    finger.leaf = page
+    finger.found = page.find(key, at, length)
+    return finger
   }
 
   /** The pages from the root to the leaf of `key`, which are about to change. */
@@ -294,7 +332,7 @@ export class PageTree implements PageOwner {
     for (let page = path[0] as Page; !page.isLeaf; path.push(page)) {
       page = this.#child(page, rowOf(page, key))
     }
-    this.#fingers.fill(undefined)
+    this.#liftFingers()
     return path
   }
 
@@ -398,17 +436,6 @@ export class PageTree implements PageOwner {
     this.#changedBytes += more
     this.#cache.unstoredBytes += more
   }
-}
-
-/** Points the finger at the key. False if that belongs to another leaf. */
-function moves(finger: Finger, key: DataView, at: number, length: number): boolean {
-  const { leaf, low, high } = finger
-  const found = leaf.find(key, at, length)
-  finger.found = found
-  if (~found === 0 && low && compare(key, at, length, low.view, low.at, low.length) < 0)
-    return false
-  if (~found !== leaf.count || high === undefined) return true
-  return compare(key, at, length, high.view, high.at, high.length) < 0
 }
 
 /** The row of the child that holds a key, from the result of `Page.find`. */

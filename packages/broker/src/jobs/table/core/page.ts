@@ -3,6 +3,9 @@
 // A stored page is `L` for a leaf or `I`, and then its rows in order. A row is the lengths of its
 // key and value (32 bits each, little-endian), the key, a line feed and the value.
 //
+// In memory, the buffer ends with a slot for each row, which holds its position. Slots ascend
+// towards the rows. In an array on the heap, they would be most of what a job leaves there.
+//
 // Pages reach V8's old generation, where only a full collection would free their buffers. So a leaf
 // keeps its buffer while the rows fit, and frees it itself. Nothing else may hold a view of it.
 // Inner pages rarely change, and do neither, because the tree holds views of their keys.
@@ -12,6 +15,7 @@ import { type Bytes, bytesOf, compare, copy, type Utf8 } from './bytes.ts'
 import type { CachedPage } from './page-cache.ts'
 
 const headerBytes = 8
+const slotBytes = 4
 const [leafMark, innerMark] = [76, 73]
 const maxRows = 256
 /**
@@ -23,8 +27,8 @@ export const maxBytes = {
   ascending: 16 * 1024 - 32,
   replaced: 20 * 1024 - 32,
 }
-/** The heap that a row and a page need beyond the buffer. */
-const overheadBytes = { row: 12, page: 640 }
+/** The heap that a page needs beyond the buffer. */
+const overheadBytes = 640
 
 /** What a row needs in a page beyond its key and value. */
 const rowOverhead = headerBytes + 1
@@ -47,10 +51,10 @@ export class Page implements CachedPage {
   /** The row of the last insert, by which the tree recognizes ascending keys. */
   lastInsert = -1
   readonly #owner: PageOwner
-  /** The positions of the rows, from `#first` on. Lists mostly lose their first row. */
-  readonly #starts: number[] = []
-  #first = 0
-  /** The end of the buffer's used part, which includes dead rows. */
+  /** Where the first row's slot is. Lists mostly lose their first row, which moves no slot. */
+  #firstSlot = -slotBytes
+  #count = 0
+  /** The end of the rows in the buffer, which includes dead ones. */
   #end = 1
   /** The size as a stored page. */
   #size = 1
@@ -67,24 +71,25 @@ export class Page implements CachedPage {
   /** Copies `stored`. */
   static parse(owner: PageOwner, name: number, stored: Uint8Array): Page {
     const page = new Page(owner, name, stored[0] === leafMark)
-    const array = owner.utf8.allocate(stored.length)
-    array.set(stored)
-    page.#size = stored.length
-    page.#setPacked(bytesOf(array))
+    page.bytes = bytesOf(stored)
+    for (; page.#size < stored.length; page.#size += page.#sizeAt(page.#size)) page.#count += 1
+    const bytes = bytesOf(owner.utf8.allocate(page.#neededBytes))
+    bytes.array.set(stored)
+    page.#setPacked(bytes)
     page.#wasStored = true
     page.lastInsert = page.count - 1
     return page
   }
 
   get count(): number {
-    return this.#starts.length - this.#first
+    return this.#count
   }
 
   /** The row at which a split gives two pages of about one size. A large row is soon alone. */
   get middle(): number {
     let row = 0
     for (let size = 0; row < this.count - 1; row++) {
-      const rowSize = this.#sizeAt(this.#starts[this.#first + row] as number)
+      const rowSize = this.#sizeAt(this.#start(row))
       if (row > 0 && 2 * size + rowSize > this.#size) break
       size += rowSize
     }
@@ -92,7 +97,7 @@ export class Page implements CachedPage {
   }
 
   get memoryBytes(): number {
-    return this.bytes.array.length + this.#starts.length * overheadBytes.row + overheadBytes.page
+    return this.bytes.array.length + overheadBytes
   }
 
   isFull(limitBytes: number): boolean {
@@ -101,11 +106,11 @@ export class Page implements CachedPage {
   }
 
   keyAt(row: number): number {
-    return (this.#starts[this.#first + row] as number) + headerBytes
+    return this.#start(row) + headerBytes
   }
 
   keyLength(row: number): number {
-    return this.bytes.view.getInt32(this.#starts[this.#first + row] as number, true)
+    return this.bytes.view.getInt32(this.#start(row), true)
   }
 
   valueAt(row: number): number {
@@ -113,7 +118,7 @@ export class Page implements CachedPage {
   }
 
   valueLength(row: number): number {
-    return this.bytes.view.getInt32((this.#starts[this.#first + row] as number) + 4, true)
+    return this.bytes.view.getInt32(this.#start(row) + 4, true)
   }
 
   hasValue(row: number, source: Bytes, at: number, length: number): boolean {
@@ -121,16 +126,20 @@ export class Page implements CachedPage {
     return compare(source.view, at, length, this.bytes.view, this.valueAt(row), length) === 0
   }
 
+  /** Whether the row's key is greater than that key. */
+  isAfter(row: number, key: DataView, at: number, length: number): boolean {
+    return compare(key, at, length, this.bytes.view, this.keyAt(row), this.keyLength(row)) < 0
+  }
+
   /** The index of the key's row; without one, the complement of the index that it would get. */
   find(key: DataView, at: number, length: number): number {
     const { view } = this.bytes
-    const starts = this.#starts
     let low = this.isLeaf ? 0 : 1
     let high = this.count
-    const first = this.#first
+    const firstSlot = this.#firstSlot
     let row = Math.max(low, Math.min(this.#hint, high - 1))
     for (let probes = 0; low < high; probes++) {
-      const start = starts[first + row] as number
+      const start = view.getInt32(firstSlot - row * slotBytes, true)
       const order = compare(key, at, length, view, start + headerBytes, view.getInt32(start, true))
       if (order === 0) {
         this.#hint = row
@@ -148,32 +157,35 @@ export class Page implements CachedPage {
   /** `source` has the key, a line feed and the value at `at`. */
   insert(row: number, source: Bytes, at: number, keyLength: number, valueLength: number): void {
     const size = rowOverhead + keyLength + valueLength
-    const capacity = this.bytes.array.length
-    if (this.#end + size > capacity) {
-      const needed = this.#size + size
+    const freeBytes = this.#freeBytes
+    if (size + slotBytes > freeBytes) {
+      const capacity = this.bytes.array.length
+      const needed = this.#neededBytes + size + slotBytes
       // A page without any room has just been read or stored, and most of those get few changes.
-      const spare = Math.min(needed, maxBytes.ascending) >> (this.#end === capacity ? 3 : 1)
+      const spare = Math.min(needed, maxBytes.ascending) >> (freeBytes <= slotBytes ? 3 : 1)
       const fits = this.isLeaf && needed + (spare >> 1) <= capacity
       this.#compact(fits ? capacity : needed + spare)
     }
+    const { array, view } = this.bytes
     const start = this.#end
-    const starts = this.#starts
-    this.bytes.view.setInt32(start, keyLength, true)
-    this.bytes.view.setInt32(start + 4, valueLength, true)
+    view.setInt32(start, keyLength, true)
+    view.setInt32(start + 4, valueLength, true)
     copy(source, at, size - headerBytes, this.bytes, start + headerBytes)
+    const newSlot = this.#slot(this.#count)
+    if (row < this.#count) array.copyWithin(newSlot, newSlot + slotBytes, this.#slot(row - 1))
+    view.setInt32(this.#slot(row), start, true)
+    this.#count += 1
     this.#end += size
     this.#size += size
-    if (row === this.count) starts.push(start)
-    else starts.splice(this.#first + row, 0, start)
   }
 
   /** Like `insert`, for the key that the row has. */
   replace(row: number, source: Bytes, at: number, keyLength: number, valueLength: number): void {
-    const start = this.#starts[this.#first + row] as number
+    const start = this.#start(row)
     const oldLength = this.valueLength(row)
     const size = rowOverhead + keyLength + valueLength
     const fits = valueLength <= oldLength
-    if (!fits && this.#end + size > this.bytes.array.length) {
+    if (!fits && size > this.#freeBytes) {
       this.remove(row)
       this.insert(row, source, at, keyLength, valueLength)
       return
@@ -183,28 +195,32 @@ export class Page implements CachedPage {
     this.bytes.view.setInt32(target, keyLength, true)
     this.bytes.view.setInt32(target + 4, valueLength, true)
     copy(source, at, size - headerBytes, this.bytes, target + headerBytes)
-    this.#starts[this.#first + row] = target
+    this.bytes.view.setInt32(this.#slot(row), target, true)
     this.#size += valueLength - oldLength
   }
 
   remove(row: number): void {
     assert(row >= 0 && row < this.count, 'a removed row must exist')
-    const starts = this.#starts
-    this.#size -= this.#sizeAt(starts[this.#first + row] as number)
-    if (row === 0) this.#first += 1
-    else starts.splice(this.#first + row, 1)
+    this.#size -= this.#sizeAt(this.#start(row))
+    this.#count -= 1
+    const lastSlot = this.#slot(this.#count)
+    if (row === 0) this.#firstSlot -= slotBytes
+    else this.bytes.array.copyWithin(lastSlot + slotBytes, lastSlot, this.#slot(row))
   }
 
   /** Moves the rows from `row` on to a new page. */
   split(row: number, name: number): Page {
     assert(row > 0 && row < this.count, 'a split must leave rows in both pages')
     const right = new Page(this.#owner, name, this.isLeaf)
-    const expectedSize = row === this.count - 1 ? Math.min(this.#size, maxBytes.ascending) + 512 : 0
+    const expectedSize = row === this.count - 1 ? Math.min(this.#size, maxBytes.ascending) : 0
     right.bytes = this.bytes
-    right.#starts.push(...this.#starts.splice(this.#first + row))
-    for (const start of right.#starts) right.#size += this.#sizeAt(start)
+    right.#firstSlot = this.#slot(row)
+    right.#count = this.#count - row
+    for (let i = 0; i < right.#count; i++) right.#size += this.#sizeAt(right.#start(i))
+    const capacity = Math.max(right.#neededBytes, expectedSize + this.#count * slotBytes) + 512
+    right.#setPacked(right.#packed(capacity))
+    this.#count = row
     this.#size -= right.#size - 1
-    right.#setPacked(right.#packed(Math.max(right.#size + 512, expectedSize)))
     right.lastInsert = this.lastInsert - row
     return right
   }
@@ -212,8 +228,8 @@ export class Page implements CachedPage {
   /** Returns a copy in the stored form. */
   toStored(): Uint8Array {
     // Most pages are written only once, and then need no room for more rows.
-    const isRoomy = this.bytes.array.length > this.#size + (this.#size >> 2)
-    if (isRoomy && !this.#wasStored) this.#compact(this.#size)
+    const needed = this.#neededBytes
+    if (this.bytes.array.length > needed + (needed >> 2) && !this.#wasStored) this.#compact(needed)
     this.#wasStored = true
     return this.#packed(this.#size).array
   }
@@ -226,6 +242,24 @@ export class Page implements CachedPage {
   /** The page must not be used afterwards. */
   free(): void {
     if (this.isLeaf && this.bytes !== noRows) freeBuffer(this.bytes.array.buffer as ArrayBuffer)
+  }
+
+  /** The size of a buffer without room for more rows. */
+  get #neededBytes(): number {
+    return this.#size + this.#count * slotBytes
+  }
+
+  /** The room between the rows and the slots. */
+  get #freeBytes(): number {
+    return this.#slot(this.#count - 1) - this.#end
+  }
+
+  #slot(row: number): number {
+    return this.#firstSlot - row * slotBytes
+  }
+
+  #start(row: number): number {
+    return this.bytes.view.getInt32(this.#slot(row), true)
   }
 
   #sizeAt(start: number): number {
@@ -247,25 +281,25 @@ export class Page implements CachedPage {
   /** `bytes` has all rows in order, without gaps. */
   #setPacked(bytes: Bytes): void {
     this.bytes = bytes
-    this.#first = 0
-    let row = 0
-    for (this.#end = 1; this.#end < this.#size; this.#end += this.#sizeAt(this.#end)) {
-      this.#starts[row++] = this.#end
+    this.#firstSlot = bytes.array.length - slotBytes
+    this.#end = 1
+    for (let row = 0; row < this.#count; row++) {
+      bytes.view.setInt32(this.#slot(row), this.#end, true)
+      this.#end += this.#sizeAt(this.#end)
     }
-    this.#starts.length = row
+    assert(this.#freeBytes >= 0, "a page's slots must not overlap its rows")
   }
 
   /** Copies the rows to a new buffer, adjacent ones together. */
   #packed(capacity: number): Bytes {
     const target = bytesOf(this.#owner.utf8.allocate(capacity))
-    const starts = this.#starts
     target.array[0] = this.isLeaf ? leafMark : innerMark
     let end = 1
-    for (let row = this.#first; row < starts.length;) {
-      const from = starts[row] as number
+    for (let row = 0; row < this.#count;) {
+      const from = this.#start(row)
       let length = 0
-      while (row < starts.length && starts[row] === from + length) {
-        length += this.#sizeAt(starts[row++] as number)
+      for (; row < this.#count && this.#start(row) === from + length; row++) {
+        length += this.#sizeAt(from + length)
       }
       copy(this.bytes, from, length, target, end)
       end += length
