@@ -56,6 +56,11 @@ export interface ReplicaKind<Replica, Value> {
 
 /** Changes are written this often, unless that is urgent. */
 const storeIntervalMs = 2_000
+/**
+ * Many replicas take turns: a write covers this part of those with changes, or the least count.
+ * Requests wait behind it for the disk, and most of its pages would be in the next write again.
+ */
+const perWrite = { fraction: 1 / 4, leastCount: 4 }
 /** A write can stay urgent, because the changes of uncommitted records must wait. */
 const urgentIntervalMs = 10
 
@@ -74,6 +79,7 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
   readonly #nextTurn: NextTurn
   /** The replicas that wait for a turn of the pacer. Together they are one of its tasks. */
   readonly #background = new Set<Replica>()
+  /** In the order of their turns. */
   readonly #unstored = new Set<Replica>()
   readonly #storeNow: Notifier
   #isStoring = false
@@ -286,8 +292,11 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
   async #storeChanges(): Promise<void> {
     const changed = new Map<IndexTable<Value>, IndexChanges<Value>>()
     const replicas: Replica[] = []
+    const fraction = this.#kind.isUrgent() ? 1 : perWrite.fraction
+    const maxCount = Math.max(perWrite.leastCount, this.#unstored.size * fraction)
     try {
       for (const replica of this.#unstored) {
+        if (replicas.length >= maxCount) break
         const taken = this.#kind.indexOf(replica).takeChanges()
         if (taken === undefined) continue
         changed.set(...taken)
@@ -299,7 +308,10 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
       if (!isClosed || !this.scope.signal.aborted) this.handleError(error)
       return
     }
-    for (const replica of replicas) this.#kind.indexOf(replica).stored()
+    for (const replica of replicas) {
+      this.#kind.indexOf(replica).stored()
+      if (this.#unstored.delete(replica)) this.#unstored.add(replica)
+    }
     for (const replica of this.#unstored) {
       if (!this.#kind.indexOf(replica).hasUnstoredChanges) this.#unstored.delete(replica)
     }
