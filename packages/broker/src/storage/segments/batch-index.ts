@@ -269,7 +269,7 @@ export class BatchIndex {
     const at = n >>> rowBits
     this.#release(this.first, n)
     this.#chunks[at]?.removeBefore(n & rowMask)
-    if (at > 0) this.#chunks.splice(0, at)
+    if (at > 0) for (const removed of this.#chunks.splice(0, at)) removed.freeRows()
   }
 
   /**

@@ -25,6 +25,19 @@ test('frees the rows that it has outgrown', () => {
   expect(offsetsOf(chunk)).toEqual([...Array(65).keys()])
 })
 
+test('a saved chunk keeps no room for more rows, and an evicted one frees its rows', () => {
+  const { chunk, rows } = chunkOf(0, 100)
+  const page = rows.slice(0, 60 * rowDoubles)
+  chunk.removeFrom(60)
+  chunk.saved({ id: 1, rowCount: 60, crc: 0 })
+  expect([rows.length, chunk.pageRows()]).toEqual([0, page])
+  const loaded = page.slice()
+  chunk.restore(loaded)
+  chunk.evict({ load: () => page })
+  expect(loaded.length).toBe(0)
+  expect(offsetsOf(chunk)).toEqual([...Array(60).keys()])
+})
+
 test('frees the rows of merged chunks, and refuses to read them', () => {
   const [large, small] = [chunkOf(0, 100), chunkOf(100, 2)]
   const merged = IndexChunk.merged([large.chunk, small.chunk])

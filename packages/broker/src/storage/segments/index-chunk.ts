@@ -111,8 +111,8 @@ export class IndexChunk {
     chunk.#first = first
     chunk.#end = end
     chunk.#summary = summary
+    chunk.#source = source
     chunk.saved(page)
-    chunk.evict(source)
     return chunk
   }
 
@@ -136,7 +136,7 @@ export class IndexChunk {
     }
     // Only now, because a page that cannot be loaded must leave all chunks usable.
     for (const chunk of chunks) {
-      chunk.#freeRows()
+      chunk.freeRows()
       chunk.#source = mergedAway
     }
     return merged
@@ -185,11 +185,14 @@ export class IndexChunk {
   saved(page: Page): void {
     this.#page = page
     this.#isDirty = false
+    // No row can be added any more, and the cache counts only those that there are.
+    if (!this.isEvicted) this.#resize(this.#end)
   }
 
   evict(source: PageSource): void {
     assert(!this.#isDirty, 'batch index rows must be saved to disk before they are evicted')
     this.#summary = this.summary
+    this.freeRows()
     this.#doubles = noDoubles
     this.#words = noWords
     this.#signed = noSigned
@@ -422,15 +425,21 @@ export class IndexChunk {
       'cannot append to this batch index chunk: it is full or was already saved to disk',
     )
     if (row * rowDoubles >= this.#doubles.length) {
-      const capacity = Math.min(chunkRows, Math.max(firstCapacity, row * 4))
-      const grown = new Float64Array(capacity * rowDoubles)
-      grown.set(this.#doubles)
-      this.#freeRows()
-      this.#setRows(grown)
+      // Under a light load, a checkpoint ends most chunks long before they are full.
+      this.#resize(Math.min(chunkRows, Math.max(firstCapacity, row * (row < 256 ? 4 : 2))))
     }
     this.#summary = undefined
     this.#end = row + 1
     return row
+  }
+
+  #resize(capacity: number): void {
+    const length = capacity * rowDoubles
+    if (length === this.#doubles.length) return
+    const resized = new Float64Array(length)
+    resized.set(this.#doubles.subarray(0, length))
+    this.freeRows()
+    this.#setRows(resized)
   }
 
   #setRows(doubles: Float64Array): void {
@@ -439,7 +448,8 @@ export class IndexChunk {
     this.#signed = new Int32Array(doubles.buffer)
   }
 
-  #freeRows(): void {
+  /** The rows must not be read afterwards. */
+  freeRows(): void {
     const { buffer } = this.#doubles
     if (buffer.byteLength >= minFreedBytes) freeBuffer(buffer as ArrayBuffer)
   }

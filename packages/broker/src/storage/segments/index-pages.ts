@@ -17,6 +17,11 @@ import type { Segments } from './segments.ts'
 import type { ReadAllowance, StoreSizes } from './store-api.ts'
 
 const defaultCacheBytes = 16 * 1024 * 1024
+/**
+ * A checkpoint shrinks the cache to this multiple of what it writes, which covers the pages that
+ * the next ones merge. Otherwise a light load would slowly fill it with pages that nobody reads.
+ */
+const keptAtSave = { factor: 2, leastBytes: 1024 * 1024 }
 /** The memory overhead of one cached index page: an ArrayBuffer and three typed array objects. */
 const pageOverheadBytes = 512
 /**
@@ -245,6 +250,8 @@ export class IndexPages implements PageSource {
     }
     this.#changed.clear()
     return () => {
+      const rows = written.reduce((sum, { end }) => sum + end, 0)
+      this.#evictTo(Math.max(keptAtSave.leastBytes, keptAtSave.factor * rows * rowBytes))
       for (const chunk of written) {
         if (chunk.page !== undefined && !chunk.isDirty) this.#cache(chunk, chunk.page)
       }
@@ -263,17 +270,20 @@ export class IndexPages implements PageSource {
    */
   #cache(chunk: IndexChunk, { rowCount }: Page): void {
     const bytes = rowCount * rowBytes + pageOverheadBytes
-    if (this.#cachedBytes + bytes > this.#maxCachedBytes) {
-      // Evict down to 90% of the limit. Evicting one page at a time would be slow, because every
-      // new iteration over a Map starts by skipping the slots of previously deleted entries.
-      for (const oldest of this.#cached.keys()) {
-        if (this.#cachedBytes + bytes <= this.#maxCachedBytes * 0.9) break
-        this.#uncache(oldest)
-        oldest.evict(this)
-      }
-    }
+    // Evict down to 90% of the limit. Evicting one page at a time would be slow, because every new
+    // iteration over a Map starts by skipping the slots of previously deleted entries.
+    if (this.#cachedBytes + bytes > this.#maxCachedBytes)
+      this.#evictTo(this.#maxCachedBytes * 0.9 - bytes)
     this.#cached.set(chunk, bytes)
     this.#cachedBytes += bytes
+  }
+
+  #evictTo(bytes: number): void {
+    for (const oldest of this.#cached.keys()) {
+      if (this.#cachedBytes <= bytes) return
+      this.#uncache(oldest)
+      oldest.evict(this)
+    }
   }
 
   #uncache(chunk: IndexChunk): void {
