@@ -8,8 +8,8 @@ import type { JobStep, Overtaking } from '@klamm/protocol/jobs'
 const never = Number.POSITIVE_INFINITY
 
 /**
- * How long after its last end a job is held for a trial's result. The order may have mattered only
- * in a `catch`, and then no retry calls the step.
+ * How long after the ends of the retried step and the rival a job is held for a trial's result. The
+ * order may have mattered only in a `catch`, and then no retry calls the step.
  */
 export const maxTrialHoldMs = 15 * 60_000
 /** A hold with an error is offered to its workers again, which notice when that time is over. */

@@ -62,7 +62,8 @@ export function rehearsalsOf<Given extends Job>(job: Given): Given[][] {
 /** The same for the `OrderTrial` that the job's last run has asked for. */
 export function trialsOf<Given extends Job>(job: Given, wallMs: number): Given[] {
   const { steps = [], undo, overtaking: trial } = job
-  const isDue = trial && !undo && wallMs - (lastEndOf(steps)?.endedAt ?? 0) < maxTrialHoldMs
+  const own = steps.filter(({ name, firstOrder }) => firstOrder ?? name === trial?.end)
+  const isDue = trial && !undo && wallMs - (lastEndOf(own)?.endedAt ?? 0) < maxTrialHoldMs
   const found = isDue && overtakenAttempt(steps, trial)
   return found ? formsOf({ ...job, trial }, ...found) : []
 }
