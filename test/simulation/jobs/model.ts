@@ -72,7 +72,7 @@ export interface Job {
   /** The due time of a job that was blocked first. */
   runAt?: number | undefined
   isBackingOff: boolean
-  /** It was added with a deduplication window. */
+  /** It was added with deduplication, for a time or until it has finished. */
   readonly hasWindow: boolean
   /** It is the run of a scheduler with `missed: 'skip'`. */
   isSkippable?: boolean
@@ -193,7 +193,7 @@ export class Model {
       ...{ at: 0, runAt, isBackingOff: false, wasDue: false, order: 0, priority: 0 },
       ...{ holdsKey: false, attemptsMade: 0, start: 0, worker: '', isSuspect: false },
       runsAfterFailure,
-      hasWindow: typeof dedup === 'number' && dedup > 0,
+      hasWindow: !!dedup,
       dependencies: new Map(dependsOn.map(each => [each, { taken: 0 }])),
       steps: new Map(),
       signals: new Map(),
