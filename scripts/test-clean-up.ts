@@ -7,6 +7,10 @@ import { cleanUp, processScope } from '../packages/base/src/testing/fixture.ts'
 beforeEach(({ task, onTestFinished }) => {
   // Among concurrent tests, it is not known which one has started a process.
   if (!task.concurrent) onTestFinished(processScope())
+  // A broker's `close` can set it, and later tests and files share the process.
+  onTestFinished(() => {
+    process.exitCode = undefined
+  })
 })
 
 afterAll(cleanUp)

@@ -107,12 +107,8 @@ test('an instance that cannot reach its store pauses, and fails a close that lea
   expect(await waiting).toBe(1)
 
   cutOff()
-  try {
-    await broker.close()
-    expect(process.exitCode).toBe(75)
-  } finally {
-    process.exitCode = undefined
-  }
+  await broker.close()
+  expect(process.exitCode).toBe(75)
 })
 
 test('klamm broker takes over from a frozen instance, which wakes to refuse and to exit with 1', async () => {

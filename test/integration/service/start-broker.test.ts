@@ -174,7 +174,6 @@ test('a broker whose volume has vanished reports itself lost, and creates no new
   onTestFinished(() => {
     timers.mockRestore()
     exit.mockRestore()
-    process.exitCode = undefined
     // After the exit, nothing answers `close`.
     started.length = 0
   })
