@@ -10,6 +10,7 @@ import type { ConsumerBatchOptions } from './batching.ts'
 import { EventLoopYielder } from './event-loop-yielder.ts'
 import { type FailureDependencies, HandlerFailures } from './handler-failures.ts'
 import { withHandlerTimeout } from './handler-timeout.ts'
+import { lazyContext } from './lazy-context.ts'
 import { RecordFailed } from './record-failure.ts'
 import type { RunningHandlers } from './running-handlers.ts'
 import { maxTurnMessages } from './turn.ts'
@@ -176,7 +177,7 @@ export class RunLoop<K, V> {
     const { reader, fetch } = partition
     const yielder = this.#yielder
     const { signal } = partition.abort
-    const context = this.#contextOf(signal)
+    const context = lazyContext({ signal: () => this.#use(signal) })
     const turn = this.#deps.delivery.startTurn(maxTurnMessages)
     while (turn.takes() && this.#canDeliver(partition)) {
       let message: Message<K, V> | undefined
@@ -218,16 +219,9 @@ export class RunLoop<K, V> {
     return this.#usesSignal && signal.aborted
   }
 
-  #contextOf(signal: AbortSignal): HandlerContext {
-    const use = (): AbortSignal => {
-      this.#usesSignal = true
-      return signal
-    }
-    return {
-      get signal() {
-        return use()
-      },
-    }
+  #use(signal: AbortSignal): AbortSignal {
+    this.#usesSignal = true
+    return signal
   }
 
   #handle(message: Message<K, V>, context: HandlerContext): unknown {
@@ -319,8 +313,8 @@ export class RunLoop<K, V> {
       this.#usesResolve = true
       return resolveOffset
     }
-    const context = this.#contextOf(owned.abort.signal) as BatchContext
-    Object.defineProperty(context, 'resolveOffset', { get, enumerable: true })
+    const { signal } = owned.abort
+    const context = lazyContext({ signal: () => this.#use(signal), resolveOffset: get })
     const isTraced = consumerProcess.hasSubscribers && !this.#run[tracesMessages]
     if (!isTraced || batch.length === 0) return eachBatch(batch, context)
     const event = this.#event(batch, batch.messages)
@@ -384,9 +378,8 @@ function withTimeouts<K, V>(
         else if (!hasEnded) outer.addEventListener('abort', forward)
         return own.signal
       }
-      const properties = Object.getOwnPropertyDescriptors(context)
-      const signal = { get, enumerable: true }
-      const ownContext = Object.defineProperties({}, { ...properties, signal }) as Context
+      const ofBatch = 'resolveOffset' in context && { resolveOffset: () => context.resolveOffset }
+      const ownContext = lazyContext({ signal: get, ...ofBatch }) as Context
       try {
         const call = (): unknown => handler(input, ownContext)
         await withHandlerTimeout(limit, call, error => own.abort(error))
