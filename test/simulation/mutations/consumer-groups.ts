@@ -3,6 +3,8 @@
 import { Draft } from '../../../packages/broker/src/coordinator/group/core/consumer/draft.ts'
 import { ConsumerGroup } from '../../../packages/broker/src/coordinator/group/core/consumer/group.ts'
 import { ConsumerGroupHandle } from '../../../packages/broker/src/coordinator/group/core/consumer/handle.ts'
+import { Violation } from '../../../packages/broker/src/coordinator/testing/simulation/checkers.ts'
+import { Simulation } from '../../../packages/broker/src/coordinator/testing/simulation/simulation.ts'
 import { ConsumerMembership } from '../../../packages/client/src/consumer/group/consumer/core/consumer-membership.ts'
 import { Reconciliation } from '../../../packages/client/src/consumer/group/consumer/core/reconciliation.ts'
 import { getter, type Mutation, method } from './mutation.ts'
@@ -19,6 +21,16 @@ export const consumerGroupMutations: readonly Mutation[] = [
   {
     name: 'grp-848-stale-epoch-commits',
     what: 'a commit with an old member epoch is accepted for a partition that has moved',
+    // The cluster simulation has such a commit in fewer than one seed in a thousand.
+    async hunt(seed) {
+      try {
+        new Simulation('consumer', { seed }).run()
+        return undefined
+      } catch (error) {
+        if (error instanceof Violation) return error
+        throw error
+      }
+    },
     apply: () =>
       method(ConsumerGroupHandle.prototype, 'validateCommit', original => {
         return function (request) {
