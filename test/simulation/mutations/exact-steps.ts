@@ -8,6 +8,7 @@ import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
 import { ReportPlaces } from '../../../packages/client/src/queue/steps/report-places.ts'
 import { StepCall } from '../../../packages/client/src/queue/steps/step-call.ts'
 import { UnawaitedSteps } from '../../../packages/client/src/queue/steps/unawaited-steps.ts'
+import { programsOf, simulateDirectRaces } from '../steps/exact/direct-races.ts'
 import {
   type Edit,
   edits,
@@ -136,6 +137,12 @@ export const exactStepMutations: readonly Mutation[] = [
     () => method(RetryOrder.prototype, 'doubtAbout', () => () => undefined),
     'late winners',
   ),
+  {
+    name: 'step-exact-keeps-early-end',
+    what: 'an end that has overtaken a late step wins the race against it',
+    apply: () => method(RunMachine.prototype, 'withholds', () => () => false),
+    hunt: seed => simulateDirectRaces(programsOf(seed, 12)).then(() => undefined, violationOf),
+  },
   bug(
     'ignores-unawaited',
     'EXACT-9',

@@ -429,3 +429,43 @@ test('a deadline ends a loop that a retry has reached in place of a catch', () =
     expect(await job()).toMatchObject({ state: 'completed' })
     expect(seen).toEqual(['report', 'mail', 'cancel'])
   }))
+
+test('the steps after two failures that are thrown later do not delay the last retry', () =>
+  withBuilds({}, async ({ deploy, add, job, act, seen }) => {
+    const failed = new Set<string>()
+    await deploy(async step => {
+      const failures: unknown[] = []
+      for (const name of ['mail', 'text']) {
+        const work = () => failed.has(name) || (failed.add(name) && Promise.reject(new Error(name)))
+        await step.run(name, work).catch(error => failures.push(error))
+      }
+      for (let i = 0; i < 30; i++) await act(step, `line ${i}`)
+      if (failures.length > 0) throw failures[0]
+    })
+    await add()
+    expect([(await job())?.state, seen.length]).toEqual(['completed', 30])
+  }))
+
+test.for([
+  ['a further step', 5, true],
+  ['nothing else', 45, false],
+] as const)('a catch holds no job that has set a deadline, before %s', ([, seconds, hasStep]) =>
+  withBuilds({}, async ({ deploy, add, job, act, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      const work = () => ++calls > 1 || Promise.reject(new Error('down'))
+      const failure = await step.run('flaky', work).then(ignore, error => error)
+      const deadline = step.sleep('deadline', 500)
+      for (const name of failure ? ['report', 'mail'] : []) await act(step, name)
+      if (hasStep) await act(step, 'pack')
+      await deadline
+      if (failure) throw failure
+    })
+    await add()
+    await clock.sleep(60_000)
+    const { addedAt = 0, finishedAt = Number.POSITIVE_INFINITY } = (await job()) ?? {}
+    expect((finishedAt - addedAt) / 1_000).toBeLessThan(seconds)
+  }),
+)
+
+function ignore(): void {}

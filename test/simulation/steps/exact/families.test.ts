@@ -1,5 +1,6 @@
 import { seeds } from '@klamm/base/testing'
 import { describe, test } from 'vitest'
+import { programsOf, simulateDirectRaces } from './direct-races.ts'
 import { families, scenarioOfFamily } from './scenario.ts'
 import { simulateExact } from './simulation.ts'
 
@@ -7,4 +8,8 @@ describe.for(families)('handlers with %s', family => {
   test.each(seeds(1))('keep their paths over their attempts (seed %i)', async seed => {
     await simulateExact(scenarioOfFamily(family, seed, 30))
   })
+})
+
+test.each(seeds(1))('races between steps themselves keep their winners (seed %i)', async seed => {
+  await simulateDirectRaces(programsOf(seed, 12))
 })

@@ -37,6 +37,7 @@ export function programWithRace(random: Random): Program {
     () => decide(group('race', random.pick([contender(), group('keep', flaky())]), step())),
     () => decide(group('race', group('sequence', group('keep', flaky()), step('later')), step())),
     () => group('finally', group('rethrow', flaky(), step('short')), race(undefined)),
+    () => decide(group('race', group('keep', { ...flaky(), awaits: 'later' }), step())),
   ]
   const shape = random.pick(shapes)()
   const beside = group('sequence', step(), group('sequence', step(), step()))

@@ -1,14 +1,16 @@
 // Tells whether any code has asked for the outcome of a promise. Job threads import this file.
 
 interface Listeners {
-  readonly onObserved: () => void
+  readonly onObserved?: (() => void) | undefined
   /** It has got a function for its error, which `await` does not show. `isCatch`: no other. */
   readonly onHandled?: ((isCatch: boolean) => void) | undefined
   /**
    * Gets each promise to which `then` or `finally` passes this one's error on, until code looks at
    * that too. Its error is no unhandled rejection, so the caller must await what is left.
    */
-  readonly ends: Set<Promise<unknown>> | undefined
+  readonly ends?: Set<Promise<unknown>> | undefined
+  /** Returns a promise if a `then`, also on a derived promise, must wait for it as well. */
+  readonly gate?: (() => Promise<void> | undefined) | undefined
 }
 
 const listeners = new WeakMap<object, Listeners>()
@@ -18,7 +20,7 @@ const listeners = new WeakMap<object, Listeners>()
 const observable: object = Object.create(Promise.prototype, {
   constructor: {
     get(this: object) {
-      listeners.get(this)?.onObserved()
+      listeners.get(this)?.onObserved?.()
       return Promise
     },
   },
@@ -26,9 +28,13 @@ const observable: object = Object.create(Promise.prototype, {
   then: {
     writable: true,
     value(this: Promise<unknown>, onValue?: () => unknown, onError?: () => unknown) {
-      const next = Promise.prototype.then.call(this, onValue, onError)
+      const { gate, onHandled } = listeners.get(this) ?? {}
+      const { then } = Promise.prototype
+      const own = gate?.()?.then(() => then.call(this))
+      const next = then.call(own ?? this, onValue, onError)
       if (typeof onError !== 'function') return passedOn(this, next)
-      listeners.get(this)?.onHandled?.(typeof onValue !== 'function')
+      onHandled?.(typeof onValue !== 'function')
+      if (gate !== undefined) observe(next, { gate })
       return next
     },
   },
@@ -46,10 +52,11 @@ export function observe(promise: Promise<unknown>, given: Listeners): void {
 }
 
 function passedOn(from: Promise<unknown>, next: Promise<unknown>): Promise<unknown> {
-  const { ends, onHandled } = listeners.get(from) ?? {}
-  if (ends === undefined) return next
-  next.catch(() => {})
-  ends.add(next)
-  observe(next, { onObserved: () => ends.delete(next), onHandled, ends })
+  const { ends, onHandled, gate } = listeners.get(from) ?? {}
+  if (ends !== undefined) {
+    next.catch(() => {})
+    ends.add(next)
+    observe(next, { onObserved: () => ends.delete(next), onHandled, ends, gate })
+  } else if (gate !== undefined) observe(next, { gate })
   return next
 }

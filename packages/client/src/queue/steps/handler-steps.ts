@@ -380,7 +380,11 @@ export class HandlerSteps implements Run {
       }
       const onHandled = (isCatch: boolean): void => this.unawaited.handled(call, isCatch)
       const ends = call.kind === 'run' ? this.unawaited.chains : undefined
-      observe(call.answer.promise, { onObserved, onHandled, ends })
+      // A step's function must not wait, because other ends may be waiting for it.
+      const gate = machine.replay.mayReorder
+        ? () => (runningStep(this) ? undefined : call.gate())
+        : undefined
+      observe(call.answer.promise, { onObserved, onHandled, ends, gate })
     }
     if (!this.onActivity()) return this.refusal()
     if (machine.phase === 'running') this.turns.begun()
@@ -438,8 +442,10 @@ export class HandlerSteps implements Run {
       this.#expectUnnumbered(around => !this.turns.isReacting || around.some(isOpen))
     }
     if (machine.hasDueUndo(call, stored)) this.undo?.found(call.request)
-    if (!call.isInner) machine.replay.retries?.timed(name, this.turns.isReacting)
-    const admission = machine.begin(call, stored, this.#slots !== undefined)
+    const hasLimiter = this.#slots !== undefined
+    if (!call.isInner)
+      machine.replay.retries?.timed(name, stored, this.turns.isReacting, hasLimiter)
+    const admission = machine.begin(call, stored, hasLimiter)
     if (machine.unreached === undefined) this.#setUnreached(undefined)
     call.matched(stored)
     if (machine.isUndoing) this.undo?.endReplay()

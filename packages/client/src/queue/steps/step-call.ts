@@ -46,6 +46,8 @@ export class StepCall implements Call {
   #task: Promise<void> | undefined
   /** Set if the job awaits it in place of the handler. */
   #adopter: PromiseWithResolvers<void> | undefined
+  /** Set while the code that asks for its stored end must wait for it once more. */
+  #withheld: PromiseWithResolvers<void> | undefined
   #failure: { readonly thrown: unknown } | undefined
   #checked: Promise<unknown> | undefined
   #begun: Promise<void> | undefined
@@ -156,6 +158,20 @@ export class StepCall implements Call {
     return void this.#resolve(undefined)
   }
 
+  /** Set if code that asks for the outcome now must wait for this first. */
+  gate(): Promise<void> | undefined {
+    const { machine, turns } = this.#run
+    if (!this.#isSettled || !machine.withholds(this)) return this.#withheld?.promise
+    turns.next()
+    this.#withheld ??= Promise.withResolvers()
+    return this.#withheld.promise
+  }
+
+  redeliver(): void {
+    this.#withheld?.resolve()
+    this.#withheld = undefined
+  }
+
   /** For a call that the machine has not admitted. */
   refuse(thrown: unknown): void {
     this.#failure = { thrown }
@@ -184,6 +200,7 @@ export class StepCall implements Call {
   #settled(): void {
     this.#isSettled = true
     if (this.isInner) return
+    this.#run.turns.settled()
     this.#run.places.atStep()
     this.#run.unawaited.ended(this, this.#run)
   }

@@ -3,7 +3,6 @@
 // threads import this file, so it imports almost nothing from the client.
 
 import type { Timer } from '@klamm/base/env'
-import type { JobStep } from '@klamm/protocol/jobs'
 import type { Effect, Missing } from './core/run-machine.ts'
 import { RunDeadline, timeoutMarginMs } from './run-deadline.ts'
 import type { Run } from './run-parts.ts'
@@ -67,6 +66,11 @@ export class StepTurns {
     if (this.#pause !== undefined) this.#hasContinued = true
     this.#endPause()
     this.next()
+  }
+
+  /** The promise of a step settles. The handler may answer before the delivery is over. */
+  settled(): void {
+    this.#deliveredAtMs = this.#run.clock.monotonicMs()
   }
 
   /** The replay has made progress, so the wait for a missing step starts again. */
@@ -214,7 +218,8 @@ export class StepTurns {
   }
 
   #apply(effect: Effect<StepCall>): void {
-    if (effect.type === 'deliver') this.#deliver(effect.step, effect.call)
+    if (effect.type === 'deliver') this.#deliver(() => effect.call.deliver(effect.step))
+    else if (effect.type === 'redeliver') this.#deliver(() => effect.call.redeliver())
     else if (effect.type === 'start') {
       for (const call of effect.calls) call.start()
       this.next()
@@ -231,14 +236,14 @@ export class StepTurns {
     else if (effect.type === 'complete') this.#onComplete?.()
   }
 
-  #deliver(step: JobStep, call: StepCall): void {
+  #deliver(deliver: () => unknown): void {
     this.#endPause()
     this.#isDelivering = this.#isReacting = true
-    void Promise.resolve(call.deliver(step)).then(this.#delivered)
+    void Promise.resolve(deliver()).then(this.#delivered)
   }
 
   readonly #delivered = (): void => {
-    this.#deliveredAtMs = this.#run.clock.monotonicMs()
+    this.settled()
     this.#isDelivering = false
     this.next()
   }

@@ -9,7 +9,7 @@ const never = Number.POSITIVE_INFINITY
 const maxRehearsals = 5
 
 export interface FailedAttempt extends FollowedFailure {
-  /** The finished steps that began after one of its repeated failures. */
+  /** The steps that began after one of its repeated failures. */
   readonly followers: ReadonlySet<JobStep>
 }
 
@@ -20,11 +20,14 @@ export function failedAttempts(steps: readonly JobStep[]): FailedAttempt[] {
   const firsts = new Map(failures.map(failure => [failure.lastEnd, failure]))
   return [...firsts.values()].slice(0, maxRehearsals).flatMap(failure => {
     const { order: place, lastEnd } = failure
-    const followers = steps.filter(
-      ({ after = 0, order = never, endedAt }) =>
-        after >= place && order <= lastEnd && endedAt !== undefined,
+    const begun = steps.filter(({ after = 0 }) => after >= place && after <= lastEnd)
+    const finished = begun.filter(
+      ({ order = never, endedAt }) => order <= lastEnd && endedAt !== undefined,
     )
-    return followers.length > 0 ? { ...failure, followers: new Set(followers) } : []
+    const waiting = begun.filter(
+      ({ order = never, mayMove, kind }) => order > lastEnd && mayMove && kind !== 'run',
+    )
+    return finished.length > 0 ? { ...failure, followers: new Set([...finished, ...waiting]) } : []
   })
 }
 
@@ -42,16 +45,17 @@ export function hasGonePast(steps: readonly JobStep[], { lastEnd }: FailedAttemp
 export function stepsIn(steps: readonly JobStep[], attempt: FailedAttempt): JobStep[] {
   const then = steps.map((step): JobStep => {
     const { name, kind, startedAt, order = never, firstOrder, followed, gapMs } = step
-    if (order <= attempt.lastEnd)
-      return attempt.followers.has(step) ? { ...step, mayMove: undefined } : step
+    const isFollower = attempt.followers.has(step)
+    if (order <= attempt.lastEnd) return isFollower ? { ...step, mayMove: false } : step
+    if (isFollower) return { name, kind, startedAt, after: step.after, gapMs, mayMove: false }
     // A failure that this attempt has not thrown may be repeated after a later one.
     const latest = followed?.findLast(failure => failure.order <= attempt.lastEnd)
     if (latest === undefined) return { name, kind, startedAt }
     const { after, thrown } = latest
     const failure = { failedAt: startedAt, order: firstOrder, error: '', thrown }
-    return { name, kind, startedAt, after, gapMs, ...failure }
+    return { name, kind, startedAt, after, gapMs, mayMove: false, ...failure }
   })
-  return [...then, ...(attempt.refused ?? [])]
+  return [...then, ...(attempt.refused ?? []).map(step => ({ ...step, mayMove: false }))]
 }
 
 /**

@@ -29,16 +29,6 @@ export function besideFailures(steps: readonly JobStep[]): JobStep[] {
   return movable.filter(step => step.error === undefined && !caused.has(step))
 }
 
-/** The movable steps that the same repeated failure has led to as this one, if one has. */
-export function followersOfFailure(steps: readonly JobStep[], step: JobStep): Set<JobStep> {
-  const movable = steps.filter(({ mayMove }) => mayMove)
-  // A failure that is repeated has lost its number, so the way back ends there.
-  let place = step.after
-  for (const { order, after } of steps.toSorted((a, b) => (b.order ?? 0) - (a.order ?? 0)))
-    if (order === place) place = after
-  return chainFrom(movable, ({ after }) => after === place)
-}
-
 /** The movable steps that began together with this one, and those that have followed them. */
 export function followersOf(steps: readonly JobStep[], first: JobStep): Set<JobStep> {
   const movable = steps.filter(({ mayMove }) => mayMove)

@@ -3,7 +3,7 @@
 // failure, and later ends wait for the movable steps that had begun before them.
 
 import type { JobStep, Overtaking } from '@klamm/protocol/jobs'
-import { followersOf, followersOfFailure } from './renamed-steps.ts'
+import { followersOf } from './renamed-steps.ts'
 
 const never = Number.POSITIVE_INFINITY
 /** How long an end waits for a step that may have beaten it, or may belong to a `catch`. */
@@ -13,21 +13,20 @@ const maxUncalled = 32
 /** See `StepStart.namesakes`. */
 export const caughtUp = 'klamm.caughtUp'
 
+const byFirstOrder = (a: JobStep, b: JobStep): number => (a.firstOrder ?? 0) - (b.firstOrder ?? 0)
+
 export class RetryOrder {
   readonly #steps: readonly JobStep[]
   /** The retried steps whose ends the handler has yet to get, the first place first. */
   #retried: JobStep[]
   /** Those of them that the handler has called, by name. */
   readonly #called = new Map<string, JobStep>()
+  /** The retried steps that no end waits for until the handler calls them. */
+  #overdue: JobStep[] = []
   /** The movable steps that the handler has yet to call, the first one first. */
   #movable: JobStep[]
   /** The movable steps that no end waits for any more, unless it has lost a race against them. */
   #skipped: JobStep[] = []
-  /** The calls since the last end. `hasNew`: one of them is not from the failed attempt. */
-  #reaction = { hasNew: false }
-  readonly #reactions = new Map<string, { readonly hasNew: boolean }>()
-  /** The same by the `order` of the end that the calls have answered. */
-  readonly #answers = new Map<number | undefined, { readonly hasNew: boolean }>()
   /**
    * The steps that the handler has called after an ordinary await. Undefined once one has waited
    * in vain, or the handler has answered a retried step with a new one.
@@ -58,13 +57,13 @@ export class RetryOrder {
     const ends = new Set(retried.map(({ order }) => order))
     // A run that has given up the place, or a worker that does not know it, has set the order.
     const isOvertaken = ({ firstOrder = 0, order = never }: JobStep): boolean =>
-      steps.some(
-        ({ after = 0, mayMove, firstOrder: own }) =>
-          !mayMove && own === undefined && after > firstOrder && after < order && !ends.has(after),
-      )
+      steps.some(({ after = 0, mayMove, firstOrder: own }) => {
+        // `mayMove` is false for the steps that only a rehearsal expects.
+        const isFixed = mayMove === undefined && own === undefined
+        return isFixed && after > firstOrder && after < order && !ends.has(after)
+      })
     this.#steps = steps
-    this.#retried = retried.filter(step => !isOvertaken(step))
-    this.#retried.sort((a, b) => (a.firstOrder ?? 0) - (b.firstOrder ?? 0))
+    this.#retried = retried.filter(step => !isOvertaken(step)).sort(byFirstOrder)
     this.#movable = kept.filter(({ mayMove }) => mayMove)
     this.#movable.sort((a, b) => (a.after ?? 0) - (b.after ?? 0))
     this.#hasPlaces = retried.length > 0
@@ -109,22 +108,40 @@ export class RetryOrder {
 
   /** The handler calls a step, which may be stored. */
   begun(step: JobStep | undefined): void {
-    if (step !== undefined && this.#retried.includes(step)) this.#called.set(step.name, step)
-    if (!step?.mayMove) {
-      this.#reaction.hasNew ||= step?.errors === undefined
-      return
-    }
-    this.#movable = this.#movable.filter(each => each !== step)
-    this.#skipped = this.#skipped.filter(each => each !== step)
-    this.#reactions.set(step.name, this.#reaction)
+    if (step === undefined) return
+    if (this.#overdue.includes(step)) this.#retried = [...this.#retried, step].sort(byFirstOrder)
+    this.#overdue = this.#overdue.filter(each => each !== step)
+    if (this.#retried.includes(step)) this.#called.set(step.name, step)
+    if (step.mayMove) this.#forget(step)
   }
 
-  /** Call after `begun`. `isPrompt`: in the turn of the last end. */
-  timed(name: string, isPrompt: boolean): void {
+  /**
+   * Call after `begun`. `isPrompt`: in the turn of the last end. `mayBeQueued`: a limiter may have
+   * put the call off in another run.
+   */
+  timed(name: string, stored: JobStep | undefined, isPrompt: boolean, mayBeQueued: boolean): void {
     const isKnown = (): boolean => this.#steps.some(({ namesakes }) => namesakes?.includes(name))
-    if (this.#isOnOwnPath && !this.#reactions.has(name) && !isKnown()) this.#ownPath.add(name)
+    if (this.#isOnOwnPath && !stored?.mayMove && !isKnown()) this.#ownPath.add(name)
+    const isNew = !stored?.mayMove && stored?.errors === undefined
     if (!isPrompt) this.#late?.add(name)
-    else if (this.#isAfterRetried && this.#reaction.hasNew) this.#late = undefined
+    else if (this.#isAfterRetried && isNew) this.#late = undefined
+    if (stored?.mayMove && !mayBeQueued) this.#forgetWayTo(stored)
+  }
+
+  /** The handler has left out the steps that had led to this one, so they are in a `catch`. */
+  #forgetWayTo({ after, gapMs }: JobStep): void {
+    // After an ordinary await, a step follows any end.
+    if (gapMs !== undefined) return
+    const answered = [...this.#skipped, ...this.#movable].find(({ order }) => order === after)
+    if (answered === undefined) return
+    this.#isInOrder = false
+    this.#forget(answered)
+    this.#forgetWayTo(answered)
+  }
+
+  #forget(step: JobStep): void {
+    this.#movable = this.#movable.filter(each => each !== step)
+    this.#skipped = this.#skipped.filter(each => each !== step)
   }
 
   ended({ name }: JobStep): void {
@@ -135,6 +152,11 @@ export class RetryOrder {
   /** The `order` that the end of a retried step has in a replay. */
   placeOf({ name }: JobStep): number | undefined {
     return this.#called.get(name)?.firstOrder
+  }
+
+  /** Whether the handler has called a retried step with an earlier place, and awaits its end. */
+  isRetryingBefore(place: number): boolean {
+    return this.#called.values().some(({ firstOrder = never }) => firstOrder < place)
   }
 
   /** The step that must end, or be called, before the handler gets this end. */
@@ -176,8 +198,6 @@ export class RetryOrder {
     if (retried !== undefined) this.#stopWaiting(retried)
     this.#isOnOwnPath = this.#ownPath.delete(end.name) || retried !== undefined
     this.#isAfterRetried = retried !== undefined
-    this.#reaction = { hasNew: false }
-    this.#answers.set(end.order, this.#reaction)
   }
 
   /** Whether both were open at once, and the handler went on from `winner` without the other. */
@@ -195,22 +215,16 @@ export class RetryOrder {
     return (row?.after ?? never) >= won && this.#steps.some(each => each.after === won)
   }
 
-  /**
-   * Whether the uncalled step has surely won that race: a run has caught up, or both followed
-   * one failure. A new call in the place of either shows that the handler has taken another path.
-   */
+  /** Whether the uncalled step has surely won that race, because a run has caught up. */
   hasLostTo(winner: JobStep, end: JobStep): boolean {
     const isProof = ({ namesakes, mayMove, after = 0 }: JobStep) =>
       namesakes?.includes(caughtUp) && !mayMove && after >= (winner.after ?? never)
-    if (this.#steps.some(isProof)) return this.#hasGoneOn(winner, end)
-    const followers = followersOfFailure(this.#steps, winner)
-    if (!followers.has(this.#rowOf(end) ?? end) || !followers.has(winner)) return false
-    const reactions = [this.#reactions.get(end.name), this.#answers.get(winner.after)]
-    return !reactions.some(each => each?.hasNew) && this.#hasGoneOn(winner, end)
+    return this.#steps.some(isProof) && this.#hasGoneOn(winner, end)
   }
 
-  #hasGoneOn({ order: won = never, mayMove }: JobStep, end: JobStep): boolean {
-    if (!mayMove) return false
+  #hasGoneOn({ order = never, firstOrder, mayMove }: JobStep, end: JobStep): boolean {
+    if (!mayMove && firstOrder === undefined) return false
+    const won = firstOrder ?? order
     if ((this.#rowOf(end)?.after ?? never) >= won)
       return this.#steps.some(
         ({ after, namesakes }) => after === won && namesakes?.includes(end.name),
@@ -262,6 +276,7 @@ export class RetryOrder {
     this.#hasWaited ||= this.#hasGoneOn(holder, end)
     if (this.#mayBeLateRival(holder, end)) this.#late = undefined
     this.#isInOrder = false
+    if (this.#retried.includes(holder) && !this.isRetried(holder.name)) this.#overdue.push(holder)
     this.#stopWaiting(holder)
   }
 
@@ -281,6 +296,7 @@ export class RetryOrder {
   giveUp(): void {
     this.#isInOrder = false
     this.#retried = []
+    this.#overdue = []
     this.#movable = []
     this.#skipped = []
     this.#called.clear()

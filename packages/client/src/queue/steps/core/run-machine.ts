@@ -44,6 +44,8 @@ export type Missing = Pick<JobStep, 'name' | 'gapMs'>
 
 export type Effect<C> =
   | { readonly type: 'deliver'; readonly step: JobStep; readonly call: C }
+  /** The code that has asked for this end too early gets it now. */
+  | { readonly type: 'redeliver'; readonly call: C }
   /** Start these calls, and take another turn. */
   | { readonly type: 'start'; readonly calls: readonly C[] }
   | { readonly type: 'blocked'; readonly missing: Missing }
@@ -124,18 +126,21 @@ export class RunMachine<C extends Call> {
   /** After a failure: the calls without a row when the handler got the end at its position. */
   #rivals: string[] = []
   readonly #trial: OrderTrial<C> | undefined
+  /** The calls for which `withholds` has returned true. */
+  #withheld: Set<C> | undefined
 
   constructor(settings: RunSettings) {
-    const { steps, isRemoved, undo, trial, tried } = settings
+    const { steps, isRemoved, isRehearsal, undo, trial, tried } = settings
     this.#settings = settings
-    this.replay = new StepReplay(steps, isRemoved, !trial && { isTried: typeof tried === 'object' })
+    const isTried = typeof tried === 'object'
+    this.replay = new StepReplay(steps, isRemoved, !trial && { isTried, isRehearsal })
     this.#trial = trial && new OrderTrial(steps, trial)
     this.replay.stopExpecting(this.#trial?.unexpected ?? [])
     this.#isRemoved = isRemoved
     this.#undos = undo && new Map(undo.map(({ name, rank }) => [name, rank]))
     this.#isUndoing = undo !== undefined && this.missingUndo === undefined
     const { retries } = this.replay
-    if (retries === undefined || settings.isRehearsal) return
+    if (retries === undefined || isRehearsal) return
     const beside = besideFailures(steps).filter(({ name }) => !isRemoved?.(name))
     const hasLoser = retries.hasLoserBefore(beside)
     this.#isProbe = undo === undefined && hasLoser && retries.unfinished !== undefined
@@ -329,6 +334,16 @@ export class RunMachine<C extends Call> {
     this.replay.retries?.giveUp()
   }
 
+  /**
+   * Code asks for the outcome of a call. Returns true if it must wait for the effect `redeliver`:
+   * the end has overtaken a step that was called late, and would now win a race against it.
+   */
+  withholds(call: C): boolean {
+    if (!this.replay.isEarly(call, false)) return false
+    this.#withheld = (this.#withheld ?? new Set()).add(call)
+    return true
+  }
+
   /** The handler has a promise that will never settle. */
   ignored(): void {
     this.#hasIgnored = true
@@ -418,6 +433,12 @@ export class RunMachine<C extends Call> {
     if (this.#hasReturned && missing === undefined) return { type: 'complete' }
     const calls = this.hasDeferred ? this.#takeDeferred() : undefined
     if (calls?.length) return { type: 'start', calls }
+    for (const call of this.#withheld ?? []) {
+      if (this.replay.isEarly(call, true)) continue
+      this.#withheld?.delete(call)
+      if (this.answers(false)) return { type: 'redeliver', call }
+      this.ignored()
+    }
     for (let next = this.#take(); next !== undefined; next = this.#take()) {
       if (this.answers(next[1].isInner)) return { type: 'deliver', step: next[0], call: next[1] }
       this.ignored()

@@ -43,6 +43,9 @@ export class StepReplay<Call> {
   #isSorted = true
   /** The winner of a race that has had the ordinary wait, after which ends may pass its rival. */
   #overdue: JobStep | undefined
+  /** If `mayReorder`: the place of each end that the handler has got, and of the last one. */
+  readonly #places: Map<Call, number> | undefined
+  #lastPlace = Number.POSITIVE_INFINITY
   /** The stored steps that the handler may or may not begin, and has not. */
   readonly #movable: Set<JobStep | undefined> | undefined
 
@@ -50,7 +53,9 @@ export class StepReplay<Call> {
   constructor(
     steps: readonly JobStep[],
     isRemoved?: (name: string) => boolean,
-    retries: { readonly isTried: boolean } | false = { isTried: false },
+    retries:
+      | { readonly isTried?: boolean; readonly isRehearsal?: boolean | undefined }
+      | false = {},
   ) {
     this.#steps = steps
     for (const step of steps) {
@@ -62,7 +67,8 @@ export class StepReplay<Call> {
     }
     // A movable step that ends in the retry gets a fixed place, and may have been the only one.
     if (retries && (this.#movable || steps.some(({ firstOrder }) => firstOrder !== undefined)))
-      this.retries = new RetryOrder(steps, isRemoved, retries.isTried)
+      this.retries = new RetryOrder(steps, isRemoved, retries.isTried ?? false)
+    if (retries && (this.retries || retries.isRehearsal)) this.#places = new Map()
     if (this.#stored.size < steps.length)
       for (const calls of this.#stored.values()) calls.sort(byLastCall)
     this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
@@ -83,6 +89,11 @@ export class StepReplay<Call> {
     const expected = this.#expected
     while (this.#begun.size > 0 && this.#begun.delete(expected.at(-1) as JobStep)) expected.pop()
     return expected.at(-1)
+  }
+
+  /** Whether the run may stop waiting for a stored step, which the handler may still call. */
+  get mayReorder(): boolean {
+    return this.#places !== undefined
   }
 
   /** Whether the handler has yet to begin a step that has followed a failure in an earlier run. */
@@ -146,8 +157,24 @@ export class StepReplay<Call> {
     if (!isPassing && this.#retriesNow?.holderOf(next[0])) return undefined
     this.#position = Math.max(this.#position, next[0].order ?? 0)
     this.#ready.splice(this.#ready.lastIndexOf(next), 1)
+    this.#lastPlace = this.#placeOf(next[0])
+    this.#places?.set(next[1], this.#lastPlace)
     this.retries?.delivered(next[0])
     return next
+  }
+
+  /**
+   * Whether the handler has got the end of this call too early, and is now at an earlier one:
+   * it has just got that, unless `isAtRest`, or has called its step.
+   */
+  isEarly(call: Call, isAtRest: boolean): boolean {
+    const place = this.#places?.get(call) ?? 0
+    if ((!isAtRest && this.#lastPlace < place) || this.retries?.isRetryingBefore(place)) return true
+    return this.#ready.some(([end]) => end.after !== undefined && this.#placeOf(end) < place)
+  }
+
+  #placeOf(end: JobStep): number {
+    return this.retries?.placeOf(end) ?? end.order ?? 0
   }
 
   /** The next end and the step that it waits for, if only a retry holds it back. */
