@@ -65,6 +65,17 @@ test.each([
   await service.until('the job runs again', () => service.kills === 2, 45_000)
 })
 
+test('a job that has failed on an instance is not held when that is stopped', async () => {
+  const service = new CrashingService(5, unreplaced)
+  const queue = await service.form()
+  await service.wait(queue.add('flaky', 0, { backoff: { type: 'fixed', delay: 10_000 } }))
+  await service.until('it fails', () => service.failedSlot !== undefined)
+  await service.sleep(500)
+  await service.wait(service.fleet.stop(service.failedSlot!, 5_000))
+  await service.sleep(15_000)
+  expect(service.completed).toEqual(['flaky'])
+})
+
 test('the later jobs of a scheduler do not kill a second instance', async () => {
   const service = new CrashingService(4, plain)
   const queue = await service.form()

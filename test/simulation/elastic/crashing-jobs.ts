@@ -45,6 +45,8 @@ export class CrashingService {
   lostQuorums = 0
   /** The runs of the jobs that are named `long`, and take a minute. */
   readonly longRuns: LongRun[] = []
+  /** Where the first attempt of a job that is named `flaky` has failed. */
+  failedSlot: number | undefined
   readonly workers: { concurrency: number }[] = []
   readonly #withWorker = new WeakSet<Env>()
 
@@ -148,6 +150,10 @@ export class CrashingService {
         await env.clock.sleep(60_000, signal).finally(() => {
           long.endMs = scheduler.nowMs
         })
+      }
+      if (name === 'flaky' && attemptsMade === 0) {
+        this.failedSlot = instance.slot
+        throw new Error('the mail server is down')
       }
       // A job that was interrupted twice runs alone, so hundreds of them would take long.
       if (name === 'slow' && attemptsMade < 2) await env.clock.sleep(3_000, never)

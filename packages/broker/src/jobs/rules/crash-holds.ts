@@ -179,9 +179,11 @@ function returnedInstance(instances: Instances, job: Job, worker: Worker): numbe
 }
 
 /** A handler that has thrown may have left a promise behind, which then ended its process. */
-function hasEndedAfterFailure(store: Store, { serving, away }: Instances, job: Job): boolean {
+function hasEndedAfterFailure(store: Store, instances: Instances, job: Job): boolean {
+  const { serving, stopped, away } = instances
   const [id, failedMs = 0] = job.extras?.failedOn ?? []
-  if (id === undefined || store.silent().includes(id)) return false
+  // Only the leader of that time knows of a closed worker, and it may be the stopped broker.
+  if (id === undefined || stopped.includes(id) || store.silent().includes(id)) return false
   // A broker whose address has vanished with its process is fenced only when its session ends.
   const worker = store.workers.byId.get(job.extras?.failedIn ?? '')
   if (serving.includes(id) && !(worker && mayHaveDied(worker))) return false

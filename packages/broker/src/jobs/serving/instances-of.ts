@@ -18,11 +18,14 @@ export function instancesOf(
   const count = cluster.brokers.size
   if (leader === undefined || holdMs === 0 || count < 2) return undefined
   const { stopping = [], away = [] } = storedAutopilot(image).roles ?? {}
-  const serving = [...cluster.brokers.keys()].filter(
-    id => cluster.isActive(id) && !stopping.includes(id),
+  const ids = [...cluster.brokers.keys()]
+  const stopped = ids.filter(
+    id => stopping.includes(id) || cluster.broker(id)?.inControlledShutdown,
   )
+  const serving = ids.filter(id => cluster.isActive(id) && !stopped.includes(id))
   const { isr, replicas } = leader.partition
   // A store that needs all its replicas would otherwise have no instance to run the job on.
   const minIsr = Math.max(1, Math.min(leader.effectiveMinIsr, replicas.length - 1))
-  return { holdMs, count, serving, demoted: demotedBrokers(image), away, voters, isr, minIsr }
+  const demoted = demotedBrokers(image)
+  return { holdMs, count, serving, stopped, demoted, away, voters, isr, minIsr }
 }
