@@ -92,6 +92,9 @@ export interface JobHold {
   readonly error?: string | undefined
 }
 
+/** A hold with an error is offered to its workers again, which notice when that time is over. */
+export const trialHoldError = 'it may have won a race, so the other steps wait up to 15 minutes'
+
 /** `cause` is a clause, and `remedy` a sentence. */
 export function holdText({ step, reason, newStep, error }: JobHold): {
   cause: string
@@ -104,6 +107,12 @@ export function holdText({ step, reason, newStep, error }: JobHold): {
     }
   }
   const name = JSON.stringify(step)
+  if (error === trialHoldError) {
+    return {
+      cause: `the retry has not yet called the stored step ${name}, which may have won a race`,
+      remedy: 'Wait: the job continues when the handler calls the step, or within 20 minutes.',
+    }
+  }
   if (error !== undefined) {
     return {
       cause: `the replay fails at the stored step ${name} with ${JSON.stringify(error)}`,

@@ -1,6 +1,7 @@
 // A race keeps its winner although the job's next attempt repeats an earlier step.
 
 import type { Steps } from '@klamm/client'
+import { holdText } from '@klamm/protocol/job-holds'
 import { expect, test } from 'vitest'
 import { limiter } from '../../steps/limiter.ts'
 import { withBuilds } from '../builds.ts'
@@ -226,7 +227,9 @@ test('a job is held for a winner that comes after ten minutes, and then goes on'
     })
     await add()
     await rest()
-    expect((await job())?.held).toMatchObject({ step: 'pack', reason: 'missing' })
+    const { held } = (await job())!
+    expect(held).toMatchObject({ step: 'pack', reason: 'missing' })
+    expect(holdText(held!).cause).toMatch(/"pack", which may have won a race/)
     isSlow = false
     await clock.sleep(600_000)
     expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])

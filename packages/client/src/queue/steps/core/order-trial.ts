@@ -12,8 +12,6 @@ const never = Number.POSITIVE_INFINITY
  * order may have mattered only in a `catch`, and then no retry calls the step.
  */
 export const maxTrialHoldMs = 15 * 60_000
-/** A hold with an error is offered to its workers again, which notice when that time is over. */
-export const trialHoldError = 'it may have won a race, so the other steps wait up to 15 minutes'
 
 export interface TrialResult extends Pick<Overtaking, 'uncalled'> {
   /** A step that the handler has called too early in the other order, or not at all. */

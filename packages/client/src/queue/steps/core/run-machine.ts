@@ -4,9 +4,9 @@
 // (docs/internals/design/steps.md#the-engine).
 
 import { assert } from '@klamm/base/assert'
-import { holdErrorLength, type StepHold } from '@klamm/protocol/job-holds'
+import { holdErrorLength, type StepHold, trialHoldError } from '@klamm/protocol/job-holds'
 import type { JobStep, Overtaking, StepUndo } from '@klamm/protocol/jobs'
-import { OrderTrial, type TrialResult, trialHoldError } from './order-trial.ts'
+import { OrderTrial, type TrialResult } from './order-trial.ts'
 import { type Branch, Patches, type PatchRules } from './patches.ts'
 import { besideFailures, followersOf } from './renamed-steps.ts'
 import { caughtUp } from './retry-order.ts'
