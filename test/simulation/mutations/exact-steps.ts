@@ -3,6 +3,7 @@
 import { JobReports } from '../../../packages/client/src/queue/output/job-reports.ts'
 import { RetryOrder } from '../../../packages/client/src/queue/steps/core/retry-order.ts'
 import { RunMachine } from '../../../packages/client/src/queue/steps/core/run-machine.ts'
+import { StepReplay } from '../../../packages/client/src/queue/steps/core/step-replay.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/steps/handler-steps.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
 import { ReportPlaces } from '../../../packages/client/src/queue/steps/report-places.ts'
@@ -140,7 +141,7 @@ export const exactStepMutations: readonly Mutation[] = [
   {
     name: 'step-exact-keeps-early-end',
     what: 'an end that has overtaken a late step wins the race against it',
-    apply: () => method(RunMachine.prototype, 'withholds', () => () => false),
+    apply: () => method(StepReplay.prototype, 'withholds', () => () => false),
     hunt: seed => simulateDirectRaces(programsOf(seed, 12)).then(() => undefined, violationOf),
   },
   bug(

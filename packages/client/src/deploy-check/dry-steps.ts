@@ -75,9 +75,8 @@ export class DrySteps implements AttemptSteps {
   }
 
   open(): StepHistory {
-    const { steps = [], id } = this.#job
-    const stored = steps.map(step => this.#format.withThrown({ ...step, value: undefined }, id))
-    return historyOf(this.#job, this.#settings, stored)
+    const stored = (this.#job.steps ?? []).map(step => ({ ...step, value: undefined }))
+    return historyOf(this.#job, this.#settings, stored, this.#format)
   }
 
   async begin(request: StepRequest): Promise<void> {

@@ -179,3 +179,22 @@ test('a rename is held if the retry also repeats a refused invoke', () =>
     await deploy(build(() => 'charge'))
     expect([(await job())?.state, seen]).toEqual(['completed', ['charge', 'ship']])
   }))
+
+test('the rename of a child that was running when the attempt failed is held', () =>
+  withBuilds(retriesLater, async ({ deploy, add, act, wake, job, clock, world }) => {
+    await world.client().queue('mails')
+    let calls = 0
+    const build =
+      (name: string): Code =>
+      step => {
+        const other = step.sleep('other', 200)
+        const work = step.run('work', () => ++calls > 1 || Promise.reject(new Error('down')))
+        const logged = () => Promise.all([act(step, 'log'), other]).then(() => clock.sleep(300))
+        return Promise.all([work.finally(logged), other.then(() => step.invoke(name, 'mails'))])
+      }
+    await deploy(build('mail'))
+    await add()
+    await deploy(build('send'))
+    await wake()
+    expect((await job())?.held).toMatchObject({ step: 'mail', newStep: 'send' })
+  }))

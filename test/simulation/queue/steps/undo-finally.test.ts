@@ -51,3 +51,26 @@ test('neither I/O between steps nor a finally block follows the undos', () =>
     await add()
     expect(seen).toEqual(['charge', 'paid', 'finally', 'undo charge'])
   }))
+
+test.for([
+  ['in its back-off', 200_000, false],
+  ['during its retry', 0, false],
+  ['in its back-off, with an undo of the failed step', 200_000, true],
+] as const)('a job that has gone on after a failure is undone %s', ([, delay, undoOnError]) =>
+  withBuilds({ backoff: { type: 'fixed', delay } }, async service => {
+    const { orders, deploy, add, act, job, seen, clock, rest } = service
+    let calls = 0
+    await deploy(async step => {
+      const mail = () => (++calls > 1 ? clock.sleep(30_000) : fail())
+      const options = undoOnError ? { undo: () => seen.push('undo mail'), undoOnError } : {}
+      const [end] = await Promise.allSettled([step.run('mail', mail, options)])
+      await act(step, 'ship')
+      if (end.status === 'rejected') throw end.reason
+    })
+    await add()
+    await orders.cancel('a')
+    for (let i = 0; i < 3; i++) await rest()
+    const undos = undoOnError ? ['undo ship', 'undo mail'] : ['undo ship']
+    expect([(await job())?.state, ...seen]).toEqual(['cancelled', 'ship', ...undos])
+  }),
+)

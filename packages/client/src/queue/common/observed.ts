@@ -20,8 +20,10 @@ const listeners = new WeakMap<object, Listeners>()
 const observable: object = Object.create(Promise.prototype, {
   constructor: {
     get(this: object) {
-      listeners.get(this)?.onObserved?.()
-      return Promise
+      const { onObserved, gate } = listeners.get(this) ?? {}
+      onObserved?.()
+      // `await` calls `then` only for a promise of another class.
+      return gate?.() === undefined ? Promise : undefined
     },
   },
   // biome-ignore lint/suspicious/noThenProperty: it is the prototype of promises
@@ -31,6 +33,8 @@ const observable: object = Object.create(Promise.prototype, {
       const { gate, onHandled } = listeners.get(this) ?? {}
       const { then } = Promise.prototype
       const own = gate?.()?.then(() => then.call(this))
+      // Its error counts as handled from now on.
+      if (own !== undefined) then.call(this, undefined, () => {})
       const next = then.call(own ?? this, onValue, onError)
       if (typeof onError !== 'function') return passedOn(this, next)
       onHandled?.(typeof onValue !== 'function')

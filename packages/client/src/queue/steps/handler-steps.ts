@@ -187,8 +187,11 @@ export class HandlerSteps implements Run {
   /** Call when the handler has thrown, and await it before the error ends the attempt. */
   async threw(error: unknown): Promise<void> {
     if (!this.#isRunning()) return await this.#replaced
-    // The other branches of a `Promise.all` go on, and a trial must see their calls.
-    if (this.history.trial && !this.machine.returned()) await this.turns.completion()
+    // The other branches of a `Promise.all` go on, and a trial must see their calls. A rehearsal
+    // must find out whether a new step stands in the place of a missing one.
+    const { trial, isRehearsal } = this.history
+    const goesOn = trial ?? (isRehearsal && this.machine.addedStep)
+    if (goesOn && !this.machine.returned()) await this.turns.completion()
     const { passed } = this.machine.replay
     this.#setUnreached(this.failures.isFromInserted(error) ? undefined : this.machine.unreached)
     if (this.machine.isBusy) await this.turns.drain()
@@ -374,16 +377,11 @@ export class HandlerSteps implements Run {
       this.unawaited.unobserved.add(call)
       const onObserved = (): void => {
         this.unawaited.unobserved.delete(call)
-        if (call.isInner || call.isSettled || runningStep(this) === undefined) return
-        machine.awaitedInside()
-        this.turns.next()
+        if (runningStep(this) !== undefined) this.#awaitedInside(call)
       }
       const onHandled = (isCatch: boolean): void => this.unawaited.handled(call, isCatch)
       const ends = call.kind === 'run' ? this.unawaited.chains : undefined
-      // A step's function must not wait, because other ends may be waiting for it.
-      const gate = machine.replay.mayReorder
-        ? () => (runningStep(this) ? undefined : call.gate())
-        : undefined
+      const gate = machine.replay.mayReorder ? () => this.#gateOf(call) : undefined
       observe(call.answer.promise, { onObserved, onHandled, ends, gate })
     }
     if (!this.onActivity()) return this.refusal()
@@ -398,6 +396,19 @@ export class HandlerSteps implements Run {
       call.refuse(thrown)
     }
     return call.answer.promise as Promise<T>
+  }
+
+  /** A step's function must not wait for the order, because other ends may be waiting for it. */
+  #gateOf(call: StepCall): Promise<void> | undefined {
+    if (runningStep(this) === undefined) return call.gate()
+    this.#awaitedInside(call)
+    return undefined
+  }
+
+  #awaitedInside(call: StepCall): void {
+    if (call.isInner || (call.isSettled && !call.isWithheld)) return
+    this.machine.awaitedInside()
+    this.turns.next()
   }
 
   /** Converts durations to ms. The host checks the other arguments. */

@@ -125,9 +125,8 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     this.#onEnd = onEnd
     const format = this.store.format.steps
     const stored = this.#ends.withoutValues
-    const steps = this.orFail(() => stored.map(step => format.withThrown(step, this.held.job.id)))
     return {
-      ...historyOf(this.held.job, this.#settings, steps),
+      ...this.orFail(() => historyOf(this.held.job, this.#settings, stored, format)),
       hasSerializer: format.serde !== undefined,
       timeoutMs: this.run?.timeoutMs,
       tried: this.tried,

@@ -78,6 +78,10 @@ export class StepCall implements Call {
     return this.#isSettled
   }
 
+  get isWithheld(): boolean {
+    return this.#withheld !== undefined
+  }
+
   /** What it has thrown in this run. */
   get failure(): { readonly thrown: unknown } | undefined {
     return this.#failure
@@ -161,7 +165,7 @@ export class StepCall implements Call {
   /** Set if code that asks for the outcome now must wait for this first. */
   gate(): Promise<void> | undefined {
     const { machine, turns } = this.#run
-    if (!this.#isSettled || !machine.withholds(this)) return this.#withheld?.promise
+    if (!this.#isSettled || !machine.replay.withholds(this)) return this.#withheld?.promise
     turns.next()
     this.#withheld ??= Promise.withResolvers()
     return this.#withheld.promise

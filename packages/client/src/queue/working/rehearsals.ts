@@ -56,11 +56,7 @@ async function rehearse<Data, Result>(
   const { token, wakeJob, errors, methods: own } = attempt.steps
   const stored = (job.steps ?? []).map(step => ({ ...step, value: undefined }))
   const history = {
-    ...historyOf(
-      job,
-      worker.replay,
-      attempt.steps.orFail(() => stored.map(step => format.steps.withThrown(step, job.id))),
-    ),
+    ...attempt.steps.orFail(() => historyOf(job, worker.replay, stored, format.steps)),
     hasSerializer: format.steps.serde !== undefined,
     timeoutMs: settings.timeoutMs,
   }

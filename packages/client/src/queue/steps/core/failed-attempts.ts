@@ -59,6 +59,18 @@ export function stepsIn(steps: readonly JobStep[], attempt: FailedAttempt): JobS
 }
 
 /**
+ * For a run that undoes its job, in which no step starts: a retried step without an end fails as
+ * before, because the way to the later undos passes that failure.
+ */
+export function withLastFailure(step: JobStep): JobStep {
+  const { startedAt, order, firstOrder, followed, error = '' } = step
+  const last = order === undefined ? followed?.at(-1) : undefined
+  if (last === undefined) return step
+  const { after, thrown } = last
+  return { ...step, after, thrown, error, failedAt: startedAt, order: firstOrder }
+}
+
+/**
  * For an `OrderTrial`: the attempt in which the first uncalled step has ended, unless its failure
  * is not kept. Its steps also have the results that have come since, apart from the retried ones.
  */

@@ -44,7 +44,7 @@ export type Missing = Pick<JobStep, 'name' | 'gapMs'>
 
 export type Effect<C> =
   | { readonly type: 'deliver'; readonly step: JobStep; readonly call: C }
-  /** The code that has asked for this end too early gets it now. */
+  /** The code from which `StepReplay.withholds` has kept this end gets it now. */
   | { readonly type: 'redeliver'; readonly call: C }
   /** Start these calls, and take another turn. */
   | { readonly type: 'start'; readonly calls: readonly C[] }
@@ -126,8 +126,6 @@ export class RunMachine<C extends Call> {
   /** After a failure: the calls without a row when the handler got the end at its position. */
   #rivals: string[] = []
   readonly #trial: OrderTrial<C> | undefined
-  /** The calls for which `withholds` has returned true. */
-  #withheld: Set<C> | undefined
 
   constructor(settings: RunSettings) {
     const { steps, isRemoved, isRehearsal, undo, trial, tried } = settings
@@ -250,7 +248,9 @@ export class RunMachine<C extends Call> {
   /** Whether this call has an undo that is due. The handler may have repeated a failed call. */
   hasDueUndo({ name, kind }: C, stored: JobStep | undefined): boolean {
     const rank = kind === 'run' ? this.#undos?.get(name) : undefined
-    return rank !== undefined && !(stored?.failedAt !== undefined && (stored.order ?? 0) < rank)
+    const { failedAt, order = 0, firstOrder } = stored ?? {}
+    // The failure of `withLastFailure` stands for the step's last call.
+    return rank !== undefined && !(failedAt !== undefined && order < rank && order !== firstOrder)
   }
 
   /** The handler calls a step, for which `replay.begin` has returned `stored`. */
@@ -332,16 +332,6 @@ export class RunMachine<C extends Call> {
     this.#leading = undefined
     this.#isProbe = false
     this.replay.retries?.giveUp()
-  }
-
-  /**
-   * Code asks for the outcome of a call. Returns true if it must wait for the effect `redeliver`:
-   * the end has overtaken a step that was called late, and would now win a race against it.
-   */
-  withholds(call: C): boolean {
-    if (!this.replay.isEarly(call, false)) return false
-    this.#withheld = (this.#withheld ?? new Set()).add(call)
-    return true
   }
 
   /** The handler has a promise that will never settle. */
@@ -433,9 +423,7 @@ export class RunMachine<C extends Call> {
     if (this.#hasReturned && missing === undefined) return { type: 'complete' }
     const calls = this.hasDeferred ? this.#takeDeferred() : undefined
     if (calls?.length) return { type: 'start', calls }
-    for (const call of this.#withheld ?? []) {
-      if (this.replay.isEarly(call, true)) continue
-      this.#withheld?.delete(call)
+    for (let call = this.replay.retake(); call !== undefined; call = this.replay.retake()) {
       if (this.answers(false)) return { type: 'redeliver', call }
       this.ignored()
     }

@@ -46,6 +46,8 @@ export class StepReplay<Call> {
   /** If `mayReorder`: the place of each end that the handler has got, and of the last one. */
   readonly #places: Map<Call, number> | undefined
   #lastPlace = Number.POSITIVE_INFINITY
+  /** The calls of `withholds`, with their places. */
+  #withheld: Map<Call, number> | undefined
   /** The stored steps that the handler may or may not begin, and has not. */
   readonly #movable: Set<JobStep | undefined> | undefined
 
@@ -164,12 +166,28 @@ export class StepReplay<Call> {
   }
 
   /**
-   * Whether the handler has got the end of this call too early, and is now at an earlier one:
-   * it has just got that, unless `isAtRest`, or has called its step.
+   * Code asks for the outcome of a call. Returns true if it must wait for `retake`: the end has
+   * overtaken a step that was called late, and would now win a race against it.
    */
-  isEarly(call: Call, isAtRest: boolean): boolean {
+  withholds(call: Call): boolean {
     const place = this.#places?.get(call) ?? 0
-    if ((!isAtRest && this.#lastPlace < place) || this.retries?.isRetryingBefore(place)) return true
+    if (place <= this.#lastPlace && !this.#isAwaitingBefore(place)) return false
+    this.#withheld = (this.#withheld ?? new Map()).set(call, place)
+    return true
+  }
+
+  /** The first withheld call, once the handler awaits no earlier end. */
+  retake(): Call | undefined {
+    if (!this.#withheld?.size) return undefined
+    const [call, place] = this.#withheld.entries().reduce((a, b) => (b[1] < a[1] ? b : a))
+    if (this.#isAwaitingBefore(place)) return undefined
+    this.#withheld.delete(call)
+    this.#lastPlace = Math.max(this.#lastPlace, place)
+    return call
+  }
+
+  #isAwaitingBefore(place: number): boolean {
+    if (this.retries?.isRetryingBefore(place)) return true
     return this.#ready.some(([end]) => end.after !== undefined && this.#placeOf(end) < place)
   }
 

@@ -4,12 +4,14 @@
 import type { ClaimedJob, JobStep } from '@klamm/protocol/jobs'
 import { type ErrorFields, errorText, isUnrecoverable } from '../../errors/thrown.ts'
 import { matcherOf, type ReplaySettings } from '../../options/replay-options.ts'
+import type { StepFormat } from '../../store/step-format.ts'
 import {
   type FailedAttempt,
   failedAttempts,
   hasGonePast,
   overtakenAttempt,
   stepsIn,
+  withLastFailure,
 } from '../core/failed-attempts.ts'
 import { type FailedRun, sourceOf } from '../core/failed-runs.ts'
 import { maxTrialHoldMs } from '../core/order-trial.ts'
@@ -40,9 +42,11 @@ export function hasSteps({ replay, steps, undo }: Job): boolean {
 export function historyOf(
   job: Job,
   settings: ReplaySettings,
-  steps: readonly JobStep[],
+  stored: readonly JobStep[],
+  format: StepFormat,
 ): StepHistory {
-  const { patienceMs = 0, undo, interrupted, isRehearsal, trial } = job
+  const { id, patienceMs = 0, undo, interrupted, isRehearsal, trial } = job
+  const steps = stored.map(step => format.withThrown(undo ? withLastFailure(step) : step, id))
   const { removedSteps } = settings.changesOf?.(job.name) ?? settings
   const given = { interrupted, patienceMs, undo, isRehearsal, trial }
   return { steps, isUnmarked: isUnmarked(job), removedSteps, ...given }
