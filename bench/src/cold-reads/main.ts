@@ -23,6 +23,7 @@ import { type Source, sources, Volume } from './volume.ts'
 const { values } = parseArgs({
   options: {
     systems: { type: 'string', default: 'klamm,kafka' },
+    checkout: { type: 'string' },
     rows: { type: 'string', default: [...topicWorks, 'partitions', ...serviceWorks].join() },
     from: { type: 'string', default: sources.join() },
     rounds: { type: 'string', default: '3' },
@@ -150,7 +151,8 @@ async function measure<Work extends string>(
 
 function chosenKlamms(): Choice[] {
   try {
-    return choicesOf(names.filter(name => name !== kafka.name))
+    const own = names.filter(name => name !== kafka.name)
+    return choicesOf(own, values.checkout)
   } catch (error) {
     return fail((error as Error).message)
   }
