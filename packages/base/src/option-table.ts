@@ -186,6 +186,7 @@ const queues = {
   'deadLetters.redrive': 'ids all',
   'deadLetters.remove': 'ids all',
   'new RetryAfterError': 'message cause',
+  'new DelayedError': 'cause',
 } as const
 
 const brokers = {

@@ -472,3 +472,29 @@ test.for([
 )
 
 function ignore(): void {}
+
+test.for([
+  ['slow', 40_000, ['report'], 'deadline'],
+  ['slow, after a catch with two steps', 100_000, ['report', 'mail'], 'deadline'],
+  ['quick', 100, ['report'], 'call'],
+] as const)('a race that a failure has rejected is run anew, with a retry that is %s', each =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock }) => {
+    const [, ms, caught, winner] = each
+    let calls = 0
+    await deploy(async step => {
+      const work = () => (++calls > 1 ? clock.sleep(ms) : Promise.reject(new Error('down')))
+      const call = step.run('work', work).then(() => 'call')
+      const raced = Promise.race([call, step.sleep('sleep', 2_000).then(() => 'deadline')])
+      const first = await raced.catch(async error => {
+        for (const name of caught) await act(step, name)
+        throw error
+      })
+      await act(step, first)
+      await step.sleep('replay', 120_000)
+    })
+    await add()
+    expect(seen).toEqual([...caught, winner])
+    await clock.sleep(300_000)
+    expect([(await job())?.state, seen]).toEqual(['completed', [...caught, winner]])
+  }),
+)

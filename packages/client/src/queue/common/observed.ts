@@ -11,6 +11,11 @@ interface Listeners {
   readonly ends?: Set<Promise<unknown>> | undefined
   /** Returns a promise if a `then`, also on a derived promise, must wait for it as well. */
   readonly gate?: (() => Promise<void> | undefined) | undefined
+  /**
+   * It, or a derived promise, has got functions for its value and its error. All promises of a race
+   * get the same `settle`. `isCaught`: its error does not reach that promise.
+   */
+  readonly onJoined?: ((settle: object, isCaught: boolean) => void) | undefined
 }
 
 const listeners = new WeakMap<object, Listeners>()
@@ -30,7 +35,7 @@ const observable: object = Object.create(Promise.prototype, {
   then: {
     writable: true,
     value(this: Promise<unknown>, onValue?: () => unknown, onError?: () => unknown) {
-      const { gate, onHandled } = listeners.get(this) ?? {}
+      const { gate, onHandled, onJoined } = listeners.get(this) ?? {}
       const { then } = Promise.prototype
       const own = gate?.()?.then(() => then.call(this))
       // Its error counts as handled from now on.
@@ -38,7 +43,8 @@ const observable: object = Object.create(Promise.prototype, {
       const next = then.call(own ?? this, onValue, onError)
       if (typeof onError !== 'function') return passedOn(this, next)
       onHandled?.(typeof onValue !== 'function')
-      if (gate !== undefined) observe(next, { gate })
+      if (typeof onValue === 'function') onJoined?.(onValue, false)
+      if (gate !== undefined) observe(next, { gate, onJoined: settle => onJoined?.(settle, true) })
       return next
     },
   },
@@ -56,11 +62,11 @@ export function observe(promise: Promise<unknown>, given: Listeners): void {
 }
 
 function passedOn(from: Promise<unknown>, next: Promise<unknown>): Promise<unknown> {
-  const { ends, onHandled, gate } = listeners.get(from) ?? {}
+  const { ends, onHandled, gate, onJoined } = listeners.get(from) ?? {}
   if (ends !== undefined) {
     next.catch(() => {})
     ends.add(next)
-    observe(next, { onObserved: () => ends.delete(next), onHandled, ends, gate })
-  } else if (gate !== undefined) observe(next, { gate })
+    observe(next, { onObserved: () => ends.delete(next), onHandled, ends, gate, onJoined })
+  } else if (gate !== undefined) observe(next, { gate, onJoined })
   return next
 }

@@ -37,12 +37,13 @@ export class DelayedError extends Error {
   override name = 'DelayedError'
 
   /** Throws ERR_INVALID_ARGUMENT unless `after` is a duration or a valid Date. */
-  constructor(after: Duration | Date) {
+  constructor(after: Duration | Date, options: { readonly cause?: unknown } = {}) {
+    checkOptions('new DelayedError', options)
     const subject = 'the delay of a DelayedError'
     if (typeof after === 'number' && after >= minTimestamp && Number.isFinite(after))
       throw mustBe(subject, 'a duration; for a time, pass a Date', after)
     const { when, mark } = parseDelay(subject, after)
-    super(`run again after ${when}`)
+    super(`run again after ${when}`, options)
     Object.assign(this, mark, { [keepsAttemptKey]: true })
   }
 }

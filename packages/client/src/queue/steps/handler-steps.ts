@@ -197,6 +197,8 @@ export class HandlerSteps implements Run {
     if (this.machine.isBusy) await this.turns.drain()
     this.close()
     const verdict = this.failures.verdictOn(error, passed)
+    const kept = isRehearsal || this.#isBehind ? undefined : this.failures.keptBy(verdict)
+    if (kept !== undefined) warnOfKeptFailure(kept.name)
     // The stored steps may rest on the failures before them, so a failed replay repeats none.
     this.host.judge(this.#isBehind ? { ...verdict, repeats: [] } : verdict)
     const abandoned = whenAbandonedEnd(this)
@@ -382,7 +384,13 @@ export class HandlerSteps implements Run {
       const onHandled = (isCatch: boolean): void => this.unawaited.handled(call, isCatch)
       const ends = call.kind === 'run' ? this.unawaited.chains : undefined
       const gate = machine.replay.mayReorder ? () => this.#gateOf(call) : undefined
-      observe(call.answer.promise, { onObserved, onHandled, ends, gate })
+      const onJoined =
+        machine.replay.retries &&
+        ((settle: object, isCaught: boolean): void => {
+          if (machine.replay.joined(settle, call, isCaught ? undefined : call.name))
+            this.turns.next()
+        })
+      observe(call.answer.promise, { onObserved, onHandled, ends, gate, onJoined })
     }
     if (!this.onActivity()) return this.refusal()
     if (machine.phase === 'running') this.turns.begun()
@@ -507,6 +515,15 @@ export class HandlerSteps implements Run {
     const around = next === undefined ? undefined : [next, ...rest]
     Object.assign(request, { outer: outer.name, outerAfter, around })
   }
+}
+
+function warnOfKeptFailure(step: string): void {
+  warnOnce(
+    'KLAMM_STEP_STAYS_FAILED',
+    `the step ${step} does not run again, because the handler has caught its error and called ` +
+      'another step; to retry it, pass that error as the cause of the one that the handler throws',
+    step,
+  )
 }
 
 function warnOfLatePatch(patch: string): void {

@@ -91,6 +91,14 @@ export class RunFailures {
     }
   }
 
+  /** A failure from an earlier run that the retry will get again, although it need not be final. */
+  keptBy({ repeats, isFromStep }: Verdict): JobStep | undefined {
+    const isKept = (step: JobStep): boolean =>
+      step.kind === 'run' && !step.isFinal && !repeats.includes(step.order ?? 0)
+    if (isFromStep || this.#steps === undefined) return undefined
+    return this.#run.history.steps.findLast(step => this.#steps?.has(step) && isKept(step))
+  }
+
   /** Whether the error is the failure of an inserted step, which runs in a replay. */
   isFromInserted(error: unknown): boolean {
     return this.#causesOf(error).some(cause => cause !== 'misuse' && cause.after === undefined)

@@ -45,6 +45,8 @@ export class RetryOrder {
   /** The open steps that only the retry has called, after a retried end or one of their kind. */
   readonly #ownPath = new Set<string>()
   #isOnOwnPath = false
+  /** The winners of `dropPlace`. The handler had left them behind for a failure, not for a rival. */
+  readonly #winners = new Set<string>()
 
   constructor(
     steps: readonly JobStep[],
@@ -202,6 +204,7 @@ export class RetryOrder {
 
   /** Whether both were open at once, and the handler went on from `winner` without the other. */
   #mayHaveLostTo(winner: JobStep, end: JobStep): boolean {
+    if (this.#winners.has(end.name)) return false
     if (this.#hasWaited) return this.hasLostTo(winner, end)
     return this.#hasGoneOn(winner, end) || this.#mayBeLateRival(winner, end)
   }
@@ -290,6 +293,15 @@ export class RetryOrder {
     const followers = followersOf(this.#steps, step)
     this.#skipped.push(...this.#movable.filter(each => followers.has(each)))
     this.#movable = this.#movable.filter(each => !followers.has(each))
+  }
+
+  /** The end of this retried step comes in its own order, because `winner` has beaten it. */
+  dropPlace(name: string, winner: string): void {
+    const retried = this.#called.get(name)
+    if (retried === undefined) return
+    this.#isInOrder = false
+    this.#winners.add(winner)
+    this.#stopWaiting(retried)
   }
 
   /** A step's function needs an end that may be held back. */

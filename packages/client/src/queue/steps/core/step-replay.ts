@@ -26,6 +26,12 @@ function byLastCall(a: JobStep, b: JobStep): number {
   return placeOf(b) - placeOf(a)
 }
 
+interface Race<Call> {
+  readonly calls: Set<Call>
+  /** The names of the retried steps whose failure has rejected it. */
+  readonly retried: string[]
+}
+
 export class StepReplay<Call> {
   /** Set if a retry repeats a failure that other steps have followed. */
   readonly retries: RetryOrder | undefined
@@ -46,6 +52,10 @@ export class StepReplay<Call> {
   /** If `mayReorder`: the place of each end that the handler has got, and of the last one. */
   readonly #places: Map<Call, number> | undefined
   #lastPlace = Number.POSITIVE_INFINITY
+  /** The races of `joined`, and those of them that have a retried step. */
+  #races:
+    | { readonly all: WeakMap<object, Race<Call>>; readonly failed: Set<Race<Call>> }
+    | undefined
   /** The calls of `withholds`, with their places. */
   #withheld: Map<Call, number> | undefined
   /** The stored steps that the handler may or may not begin, and has not. */
@@ -149,6 +159,32 @@ export class StepReplay<Call> {
     this.#ready.push([step, call])
     this.retries?.ended(step)
     this.#isSorted = false
+    for (const race of this.#races?.failed ?? []) this.#decide(race)
+  }
+
+  /**
+   * A call enters the race that `settle` stands for. `name` is set if its error would reject that.
+   * Returns true if the race has a retried step of that kind. It then had no winner to keep.
+   */
+  joined(settle: object, call: Call, name: string | undefined): boolean {
+    this.#races ??= { all: new WeakMap(), failed: new Set() }
+    const race = this.#races.all.getOrInsertComputed(settle, () => ({
+      calls: new Set(),
+      retried: [],
+    }))
+    race.calls.add(call)
+    if (name !== undefined && this.retries?.isRetried(name)) race.retried.push(name)
+    if (race.retried.length === 0 || race.calls.size < 2) return false
+    this.#races.failed.add(race)
+    this.#decide(race)
+    return true
+  }
+
+  /** The retried steps of the race lose their places if another of its steps has ended first. */
+  #decide({ calls, retried }: Race<Call>): void {
+    const first = this.#sorted().findLast(([, call]) => calls.has(call))?.[0]
+    if (first === undefined) return
+    for (const name of retried) if (name !== first.name) this.retries?.dropPlace(name, first.name)
   }
 
   /** The next end, unless the handler has yet to begin a step that comes before it. */
