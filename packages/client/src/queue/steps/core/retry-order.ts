@@ -45,7 +45,7 @@ export class RetryOrder {
   /** The open steps that only the retry has called, after a retried end or one of their kind. */
   readonly #ownPath = new Set<string>()
   #isOnOwnPath = false
-  /** The winners of `dropPlace`. The handler had left them behind for a failure, not for a rival. */
+  /** The winners of `dropPlace`. The handler had left them for a failure, not for a rival. */
   readonly #winners = new Set<string>()
 
   constructor(
