@@ -13,3 +13,7 @@ describe.for(families)('handlers with %s', family => {
 test.each(seeds(1))('races between steps themselves keep their winners (seed %i)', async seed => {
   await simulateDirectRaces(programsOf(seed, 12))
 })
+
+test("a rival that was called in the turn of the winner's end has not followed it", async () => {
+  await simulateExact(scenarioOfFamily('races', 812_401_462, 30))
+})

@@ -127,7 +127,8 @@ export class RetryOrder {
     const isNew = !stored?.mayMove && stored?.errors === undefined
     if (!isPrompt) this.#late?.add(name)
     else if (this.#isAfterRetried && isNew) this.#late = undefined
-    if (stored?.mayMove && !mayBeQueued) this.#forgetWayTo(stored)
+    // A rival's ordinary await may have ended in the turn of the winner's end.
+    if (stored?.mayMove && isPrompt && !mayBeQueued && !isKnown()) this.#forgetWayTo(stored)
   }
 
   /** The handler has left out the steps that had led to this one, so they are in a `catch`. */
