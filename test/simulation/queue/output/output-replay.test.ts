@@ -328,3 +328,23 @@ test(
     expect(await textOf(queue, job.id)).toBe('once')
   }),
 )
+
+test.for([
+  ['the handler', 'sending'],
+  ['a callback', 'sending sending'],
+] as const)('a retry that is beside a running step gets a repeated value from %s', ([who, text]) =>
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    queue.worker(async ({ write, attemptsMade }, { step }) => {
+      const isRetry = attemptsMade > 0
+      const slow = isRetry && step.run('slow', () => clock.sleep(500))
+      if (isRetry) await clock.sleep(100)
+      void write('sending')
+      if (isRetry && who === 'a callback') await clock.sleep(100)
+      const send = () => isRetry || Promise.reject(new Error('again'))
+      await Promise.all([step.run('send', send, { undo: () => {} }), slow])
+    })
+    expect(await textOf(queue, job.id)).toBe(text)
+  })(),
+)

@@ -106,6 +106,7 @@ export class JobReports {
 
   /** The code that made the calls of this turn went on to a step, so a replay makes them too. */
   markAsOwn(turn: number): void {
+    this.#send(replay => replay.endTurn(turn))
     for (const call of [...this.#values, ...this.#lines])
       if (call.place.turn === turn) call.place = { ...call.place, isBeside: false }
   }
@@ -115,6 +116,7 @@ export class JobReports {
    * of the handler reports them again.
    */
   keep(at: Checkpoint): void {
+    this.#send(replay => replay.endTurn())
     const output = keptOf(this.#values.splice(0), at.isConcurrent)
     const log = keptOf(this.#lines.splice(0), at.isConcurrent)
     const marks = { output, log, progress: this.#progress }
@@ -137,12 +139,7 @@ export class JobReports {
 
   /** Sends the rest. The promise, if there is one, resolves when that is stored or has failed. */
   end(suspension: Checkpoint | undefined): Promise<void> | undefined {
-    for (const line of this.#replay.log.settle()) this.#sendLine(line).catch(this.#host.onError)
-    try {
-      this.#append(this.#replay.output.settle())
-    } catch (error) {
-      this.#writer.failure ??= asError(error)
-    }
+    this.#send(replay => [...replay.endTurn(), ...replay.settle()])
     if (suspension !== undefined) this.keep(suspension)
     return this.#writer.flush()
   }
@@ -151,6 +148,16 @@ export class JobReports {
   get #start(): WritePlace {
     const isBehind = this.#held.job.steps?.some(({ after }) => after !== undefined) ?? false
     return { position: 0, isBehind, isPrompt: true }
+  }
+
+  /** Sends the lines and values that a replay has held back. */
+  #send(release: (replay: OutputReplay) => readonly Written[]): void {
+    for (const line of release(this.#replay.log)) this.#sendLine(line).catch(this.#host.onError)
+    try {
+      this.#append(release(this.#replay.output))
+    } catch (error) {
+      this.#writer.failure ??= asError(error)
+    }
   }
 
   #append(values: readonly Written[]): void {

@@ -79,6 +79,8 @@ export class OutputReplay {
   #left = 0
   /** Unexpected calls of the replay. Whether they are new or changed shows only at its end. */
   readonly #held: Written[] = []
+  /** The calls of one turn beside a step, from the first that may repeat an expected one. */
+  readonly #unsure: Written[] = []
 
   constructor(kept: readonly KeptCalls[]) {
     for (const { until, own = '', late, during } of kept) {
@@ -92,6 +94,25 @@ export class OutputReplay {
 
   /** Returns the calls to store now. */
   take(call: Written): Written[] {
+    const { turn } = call.place
+    const count = this.#unsure.length
+    const goesOn = count > 0 && count < this.#left && this.#unsure[0]?.place.turn === turn
+    const earlier = goesOn || count === 0 ? undefined : this.endTurn()
+    const isUnsure = goesOn || (turn !== undefined && this.#own.count(call.hash) > 0)
+    if (isUnsure) this.#unsure.push(call)
+    const taken = isUnsure ? [] : this.#take(call)
+    return earlier === undefined ? taken : [...earlier, ...taken]
+  }
+
+  /** Returns the calls to store now. Those of `ownTurn` have proved to be the handler's. */
+  endTurn(ownTurn?: number): Written[] {
+    return this.#unsure.splice(0).flatMap(call => {
+      const place = { ...call.place, isBeside: call.place.turn !== ownTurn }
+      return this.#take({ ...call, place })
+    })
+  }
+
+  #take(call: Written): Written[] {
     const { hash, place } = call
     const isReplaying = place.isBehind || place.position <= this.#until
     if (place.step !== undefined) return isReplaying ? [call] : [...this.settle(), call]
