@@ -198,3 +198,21 @@ test('the rename of a child that was running when the attempt failed is held', (
     await wake()
     expect((await job())?.held).toMatchObject({ step: 'mail', newStep: 'send' })
   }))
+
+test('a slow await before the failure does not make a branch look renamed', () =>
+  withBuilds({}, async ({ deploy, add, job, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      let failure: unknown
+      const work = () =>
+        clock.sleep(1_000).then(() => ++calls > 1 || Promise.reject(new Error('x')))
+      step.run('work', work).catch(error => (failure = error))
+      await clock.sleep(calls > 0 ? 5_000 : 0)
+      await (failure ? step.run('report', () => 1) : step.sleep('wait', 2_000))
+      await step.run('ship', () => 1)
+      if (failure) throw failure
+    })
+    await add()
+    await clock.sleep(120_000)
+    expect(await job()).toMatchObject({ state: 'completed' })
+  }))

@@ -498,3 +498,23 @@ test.for([
     expect([(await job())?.state, seen]).toEqual(['completed', [...caught, winner]])
   }),
 )
+
+test('a retried winner in an async function is waited for beyond 30 s', () =>
+  withBuilds({}, async ({ deploy, add, job, act, seen, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      let failure: unknown
+      const pay = async (): Promise<string> => {
+        await clock.sleep(calls > 0 ? 70_000 : 0)
+        const work = () => ++calls > 1 || Promise.reject(new Error('down'))
+        await step.run('flaky', work).catch(error => (failure = error))
+        return 'ship'
+      }
+      await act(step, await Promise.race([pay(), expired({ step } as Tools)]))
+      await step.sleep('settle', 5_000)
+      if (failure !== undefined) throw failure
+    })
+    await add()
+    await clock.sleep(1_500_000)
+    expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])
+  }))

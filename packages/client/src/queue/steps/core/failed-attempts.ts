@@ -71,8 +71,8 @@ export function withLastFailure(step: JobStep): JobStep {
 }
 
 /**
- * For an `OrderTrial`: the attempt in which the first uncalled step has ended, unless its failure
- * is not kept. Its steps also have the results that have come since, apart from the retried ones.
+ * For an `OrderTrial`: the attempt in which the first uncalled step has ended or failed, unless
+ * that is not kept. Its steps also have the results that have come since, but not retried ones.
  */
 export function overtakenAttempt(
   steps: readonly JobStep[],
@@ -80,7 +80,9 @@ export function overtakenAttempt(
 ): readonly [FailedAttempt, JobStep[]] | undefined {
   const winner = steps.findLast(({ name }) => name === uncalled[0])
   const attempts = failedAttempts(steps).sort((a, b) => a.lastEnd - b.lastEnd)
-  const attempt = winner && attempts.find(({ followers }) => followers.has(winner))
+  const isOf = ({ followers, lastEnd }: FailedAttempt, step: JobStep): boolean =>
+    followers.has(step) || step.followed?.[0]?.lastEnd === lastEnd
+  const attempt = winner && attempts.find(each => isOf(each, winner))
   if (attempt === undefined) return undefined
   const then = stepsIn(steps, attempt)
   // Two branches that throw also race, to reject a `Promise.all`, and that order need not stay.

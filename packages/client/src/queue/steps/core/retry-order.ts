@@ -264,11 +264,13 @@ export class RetryOrder {
     // The retry waits on a path of its own, which a deadline must be able to end.
     if ([...this.#ownPath].some(name => name !== end.name)) return undefined
     const followers = followersOf(this.#steps, winner)
+    const { firstOrder, order = never } = winner
+    const [begun, won] = [firstOrder ?? winner.after ?? 0, firstOrder ?? order]
     const isOvertaken = (step: JobStep, { after = 0 } = step): boolean =>
-      followers.has(step) || (after >= (winner.after ?? 0) && after < (end.order ?? 0))
+      followers.has(step) || (after >= begun && after < (end.order ?? 0))
     const rest = [...this.#skipped, ...this.#movable].filter(step => step !== winner)
     const uncalled = [winner, ...rest.filter(step => isOvertaken(step))]
-    const last = uncalled.findLast(({ after = 0 }) => after >= (winner.order ?? never))
+    const last = uncalled.findLast(({ after = 0 }) => after >= won)
     // Whatever has rested on the winner's end has been called without it.
     if (last === undefined) return undefined
     const named = new Set([...uncalled.slice(0, maxUncalled - 1), last])

@@ -490,8 +490,8 @@ export class RunMachine<C extends Call> {
       this.#isProbe = false
       return 'skipped'
     }
-    // Whether a `catch` calls a step may depend on the world outside.
-    if (stored !== undefined && this.#settings.isRehearsal && !this.#hasStandIn(stored)) {
+    // Whether a `catch` calls a step may depend on the world outside. One before the failure comes.
+    if (stored?.mayMove !== undefined && this.#settings.isRehearsal && !this.#hasStandIn(stored)) {
       this.replay.stopExpecting([stored])
       return 'skipped'
     }
