@@ -348,3 +348,21 @@ test.for([
     expect(await textOf(queue, job.id)).toBe(text)
   })(),
 )
+
+test(
+  "a callback's value that may be a repeat does not wait for the running step",
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    queue.worker(async ({ write, attemptsMade }, { step }) => {
+      const slow = attemptsMade > 0 && step.run('slow', () => clock.sleep(20_000))
+      if (slow) await clock.sleep(100)
+      void write('sending')
+      await slow
+      await step.run('send', () => !!slow || Promise.reject(new Error('again')), { undo: () => {} })
+    })
+    const [startMs, times] = [clock.monotonicMs(), [] as number[]]
+    for await (const _ of queue.output(job.id)) times.push(clock.monotonicMs() - startMs)
+    expect(times.map(ms => ms < 5_000)).toEqual([true, true])
+  }),
+)

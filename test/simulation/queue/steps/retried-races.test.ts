@@ -518,3 +518,43 @@ test('a retried winner in an async function is waited for beyond 30 s', () =>
     await clock.sleep(1_500_000)
     expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])
   }))
+
+type Failing = (ms: number) => () => Promise<unknown>
+const ok = (value: unknown) => ({ value, error: undefined })
+const bad = (error: unknown) => ({ value: undefined, error })
+
+test.for<[string, (step: Steps, work: Failing) => Promise<[string, unknown]>]>([
+  [
+    'was in an earlier race that had a winner',
+    async (step, work) => {
+      const call = step.run('call', work(1_000))
+      const hard = step.sleep('hard', 5_000).then(() => 'cancel')
+      await Promise.race([call, step.sleep('soft', 200)])
+      const end = call.then(ok, bad)
+      return [await Promise.race([end.then(() => 'ship'), hard]), (await end).error]
+    },
+  ],
+  [
+    'shares its callbacks with the deadline',
+    async (step, work) => {
+      const end = step.run('call', work(0)).then(ok, bad)
+      const deadline = step.sleep('deadline', 3_000).then(ok, bad)
+      const ends = [end.then(() => 'ship'), deadline.then(() => 'cancel')]
+      return [await Promise.race(ends), (await end).error]
+    },
+  ],
+])('a retried winner stays although it %s', ([, race]) =>
+  withBuilds({ backoff: { type: 'fixed', delay: 10_000 } }, async service => {
+    const { deploy, add, job, act, seen, clock } = service
+    let calls = 0
+    const work: Failing = ms => () =>
+      clock.sleep(ms).then(() => ++calls > 1 || Promise.reject(new Error('down')))
+    await deploy(async step => {
+      const [winner, failure] = await race(step, work)
+      await act(step, winner)
+      if (failure !== undefined) throw failure
+    })
+    await add()
+    expect([(await job())?.state, seen]).toEqual(['completed', ['ship']])
+  }),
+)

@@ -74,3 +74,22 @@ test.for([
     expect([(await job())?.state, ...seen]).toEqual(['cancelled', 'ship', ...undos])
   }),
 )
+
+test('a job whose deadline has beaten its retried step is undone on that path', () =>
+  withBuilds({}, async ({ orders, deploy, add, act, job, seen, clock }) => {
+    let calls = 0
+    await deploy(async step => {
+      const call = step.run('call', () => (++calls > 1 ? clock.sleep(100_000) : fail()))
+      const deadline = step.sleep('deadline', 2_000).then(() => 'fallback')
+      const first = await Promise.race([call.then(() => 'ship'), deadline]).catch(async error => {
+        await step.run('report', () => 1)
+        throw error
+      })
+      await act(step, first)
+      await step.sleep('long', 9e6)
+    })
+    await add()
+    await orders.cancel('a')
+    await clock.sleep(300_000)
+    expect([(await job())?.state, ...seen]).toEqual(['cancelled', 'fallback', 'undo fallback'])
+  }))

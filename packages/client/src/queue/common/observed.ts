@@ -43,7 +43,8 @@ const observable: object = Object.create(Promise.prototype, {
       const next = then.call(own ?? this, onValue, onError)
       if (typeof onError !== 'function') return passedOn(this, next)
       onHandled?.(typeof onValue !== 'function')
-      if (typeof onValue === 'function') onJoined?.(onValue, false)
+      // A promise's `resolve` has no name, unlike a callback that the handler uses twice.
+      if (typeof onValue === 'function' && onValue.name === '') onJoined?.(onValue, false)
       if (gate !== undefined) observe(next, { gate, onJoined: settle => onJoined?.(settle, true) })
       return next
     },

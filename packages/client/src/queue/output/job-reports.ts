@@ -2,6 +2,7 @@
 // handler has reported, and stores with each step how far the handler has got with them.
 
 import { Buffer } from 'node:buffer'
+import type { Timer } from '@klamm/base/env'
 import { outputLimits } from '@klamm/protocol/job-output'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
@@ -21,6 +22,9 @@ interface Marks {
   /** The position of the last progress outside steps. */
   readonly progress?: number | undefined
 }
+
+/** A job thread's call of a step follows the values of its turn well within this time. */
+const turnMs = 100
 
 type Line = Pick<Written, 'hash'> & { place: WritePlace }
 type Value = Line & { readonly length: number }
@@ -54,6 +58,8 @@ export class JobReports {
   #replay: ReturnType<typeof replayOf>
   #lineCount: number
   #isLogFull = false
+  /** Set while calls wait for the end of their turn. */
+  #turnEnd: Timer | undefined
 
   constructor(store: Store, held: HeldJob, host: ReportHost) {
     const { kept: own = '', keptUntil, marks = [] } = held.job.output ?? {}
@@ -82,6 +88,7 @@ export class JobReports {
     const bytes = this.#store.format.output.encode(value, id, outputLimits.valueBytes)
     const hash = place.step === undefined ? hashOf(bytes) : ''
     this.#append(this.#replay.output.take({ text: base64Of(bytes), hash, place }))
+    this.#limitTurn(this.#replay.output)
     return this.#writer.room()
   }
 
@@ -91,7 +98,11 @@ export class JobReports {
     // Lines that were written below `klamm.version` 6, or by a worker of 0.4.0, have no marks.
     const lacksMarks = !this.#replay.hasLines && !!this.#held.job.logLines
     if (isOwn && lacksMarks && place.isBehind) this.#lines.push({ hash: line.hash, place })
-    else await Promise.all(this.#replay.log.take(line).map(each => this.#sendLine(each)))
+    else {
+      const sent = this.#replay.log.take(line).map(each => this.#sendLine(each))
+      this.#limitTurn(this.#replay.log)
+      await Promise.all(sent)
+    }
   }
 
   /** Whether to store the progress that the handler reports here. */
@@ -150,8 +161,20 @@ export class JobReports {
     return { position: 0, isBehind, isPrompt: true }
   }
 
-  /** Sends the lines and values that a replay has held back. */
+  #limitTurn({ isUnsure }: OutputReplay): void {
+    if (!isUnsure) return
+    const { clock } = this.#store.context.core.env
+    this.#turnEnd ??= clock.setTimer(turnMs, () => {
+      this.#send(replay => replay.endTurn())
+      // This starts the write.
+      void this.#writer.room()?.catch(() => {})
+    })
+  }
+
+  /** Sends the lines and values that a replay has held back. `release` must end the turn. */
   #send(release: (replay: OutputReplay) => readonly Written[]): void {
+    this.#turnEnd?.cancel()
+    this.#turnEnd = undefined
     for (const line of release(this.#replay.log)) this.#sendLine(line).catch(this.#host.onError)
     try {
       this.#append(release(this.#replay.output))

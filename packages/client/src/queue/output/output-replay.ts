@@ -92,6 +92,11 @@ export class OutputReplay {
     }
   }
 
+  /** Whether calls wait for `endTurn`. */
+  get isUnsure(): boolean {
+    return this.#unsure.length > 0
+  }
+
   /** Returns the calls to store now. */
   take(call: Written): Written[] {
     const { turn } = call.place

@@ -10,7 +10,7 @@ import { formatValue } from '../../option-checks.ts'
 import { warnOnce } from '../../warn-once.ts'
 import { inMs, msOf } from '../common/durations.ts'
 import { observe } from '../common/observed.ts'
-import { errorFields, stackText } from '../errors/thrown.ts'
+import { errorFields, isUnrecoverable, stackText } from '../errors/thrown.ts'
 import { matcherOf, removedWaits } from '../options/replay-options.ts'
 import type { StepOptions, Steps } from '../types/flow-types.ts'
 import type { PatchOptions } from '../types/patch-types.ts'
@@ -198,7 +198,7 @@ export class HandlerSteps implements Run {
     this.close()
     const verdict = this.failures.verdictOn(error, passed)
     const kept = isRehearsal || this.#isBehind ? undefined : this.failures.keptBy(verdict)
-    if (kept !== undefined) warnOfKeptFailure(kept.name)
+    if (kept !== undefined && !isUnrecoverable(errorFields(error))) warnOfKeptFailure(kept.name)
     // The stored steps may rest on the failures before them, so a failed replay repeats none.
     this.host.judge(this.#isBehind ? { ...verdict, repeats: [] } : verdict)
     const abandoned = whenAbandonedEnd(this)
@@ -521,7 +521,7 @@ function warnOfKeptFailure(step: string): void {
   warnOnce(
     'KLAMM_STEP_STAYS_FAILED',
     `the step ${step} does not run again, because the handler has caught its error and called ` +
-      'another step; to retry it, pass that error as the cause of the one that the handler throws',
+      'another step; if it should be retried, pass its error as the cause of the one that you throw',
     step,
   )
 }

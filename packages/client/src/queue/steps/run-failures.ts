@@ -94,7 +94,11 @@ export class RunFailures {
   /** A failure from an earlier run that the retry will get again, although it need not be final. */
   keptBy({ repeats, isFromStep }: Verdict): JobStep | undefined {
     const isKept = (step: JobStep): boolean =>
-      step.kind === 'run' && !step.isFinal && !repeats.includes(step.order ?? 0)
+      step.kind === 'run' &&
+      !step.isFinal &&
+      !repeats.includes(step.order ?? 0) &&
+      // The handler may have tried it again by itself.
+      !this.#run.machine.calls.has(step.name)
     if (isFromStep || this.#steps === undefined) return undefined
     return this.#run.history.steps.findLast(step => this.#steps?.has(step) && isKept(step))
   }

@@ -50,7 +50,8 @@ export function stepsIn(steps: readonly JobStep[], attempt: FailedAttempt): JobS
     if (isFollower) return { name, kind, startedAt, after: step.after, gapMs, mayMove: false }
     // A failure that this attempt has not thrown may be repeated after a later one.
     const latest = followed?.findLast(failure => failure.order <= attempt.lastEnd)
-    if (latest === undefined) return { name, kind, startedAt }
+    if (latest === undefined || isLeftBehind(steps, latest, attempt.lastEnd))
+      return { name, kind, startedAt }
     const { after, thrown } = latest
     const failure = { failedAt: startedAt, order: firstOrder, error: '', thrown }
     return { name, kind, startedAt, after, gapMs, mayMove: false, ...failure }
@@ -62,10 +63,10 @@ export function stepsIn(steps: readonly JobStep[], attempt: FailedAttempt): JobS
  * For a run that undoes its job, in which no step starts: a retried step without an end fails as
  * before, because the way to the later undos passes that failure.
  */
-export function withLastFailure(step: JobStep): JobStep {
+export function withLastFailure(step: JobStep, steps: readonly JobStep[]): JobStep {
   const { startedAt, order, firstOrder, followed, error = '' } = step
   const last = order === undefined ? followed?.at(-1) : undefined
-  if (last === undefined) return step
+  if (last === undefined || isLeftBehind(steps, last, never)) return step
   const { after, thrown } = last
   return { ...step, after, thrown, error, failedAt: startedAt, order: firstOrder }
 }
@@ -95,6 +96,13 @@ export function overtakenAttempt(
     else if (endedAt !== undefined && error === undefined) then[i] = { ...step, mayMove: true }
   }
   return [attempt, then]
+}
+
+/** Whether a later attempt has gone on without the end of the step that repeats this failure. */
+function isLeftBehind(steps: readonly JobStep[], failure: FollowedFailure, until: number): boolean {
+  return steps.some(
+    ({ after = 0, mayMove }) => !mayMove && after > failure.lastEnd && after <= until,
+  )
 }
 
 /** Whether another step has failed since the call of the one whose failure is repeated. */

@@ -299,11 +299,13 @@ export class RetryOrder {
   }
 
   /** The end of this retried step comes in its own order, because `winner` has beaten it. */
-  dropPlace(name: string, winner: string): void {
+  dropPlace(name: string, winner: JobStep): void {
     const retried = this.#called.get(name)
-    if (retried === undefined) return
+    const won = this.placeOf(winner) ?? winner.order ?? never
+    // A race that was won before the failure has not been rejected.
+    if (retried === undefined || won < (retried.firstOrder ?? 0)) return
     this.#isInOrder = false
-    this.#winners.add(winner)
+    this.#winners.add(winner.name)
     this.#stopWaiting(retried)
   }
 

@@ -184,7 +184,7 @@ export class StepReplay<Call> {
   #decide({ calls, retried }: Race<Call>): void {
     const first = this.#sorted().findLast(([, call]) => calls.has(call))?.[0]
     if (first === undefined) return
-    for (const name of retried) if (name !== first.name) this.retries?.dropPlace(name, first.name)
+    for (const name of retried) if (name !== first.name) this.retries?.dropPlace(name, first)
   }
 
   /** The next end, unless the handler has yet to begin a step that comes before it. */

@@ -46,7 +46,8 @@ export function historyOf(
   format: StepFormat,
 ): StepHistory {
   const { id, patienceMs = 0, undo, interrupted, isRehearsal, trial } = job
-  const steps = stored.map(step => format.withThrown(undo ? withLastFailure(step) : step, id))
+  const replayed = undo ? stored.map(step => withLastFailure(step, stored)) : stored
+  const steps = replayed.map(step => format.withThrown(step, id))
   const { removedSteps } = settings.changesOf?.(job.name) ?? settings
   const given = { interrupted, patienceMs, undo, isRehearsal, trial }
   return { steps, isUnmarked: isUnmarked(job), removedSteps, ...given }
