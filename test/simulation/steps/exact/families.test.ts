@@ -17,3 +17,7 @@ test.each(seeds(1))('races between steps themselves keep their winners (seed %i)
 test("a rival that was called in the turn of the winner's end has not followed it", async () => {
   await simulateExact(scenarioOfFamily('races', 812_401_462, 30))
 })
+
+test.each([1013, 1043, 1056])("a new value does not pass for a late branch's (%i)", async seed => {
+  await simulateExact(scenarioOfFamily('output in parallel branches', seed, 30))
+})

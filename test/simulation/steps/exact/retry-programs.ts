@@ -74,3 +74,15 @@ export function programWithoutAwait(random: Random): Program {
   const { parts, ...rest } = program(random.pick([forgotten(), step()]), step())
   return { ...rest, parts: [...parts, forgotten()] }
 }
+
+/** Parallel branches write between their steps, and reach those in another order in each run. */
+export function programWithOutput(random: Random): Program {
+  const { group, step, program } = builderOf(random)
+  const writing = (): Part => ({
+    ...step(random.chance(0.75) ? random.pick(['short', 'short', 'varying']) : undefined),
+    writes: random.pick(['before', 'before', 'after']),
+  })
+  const branch = (): Part => random.pick([writing(), group('sequence', writing(), writing())])
+  const join = (...parts: Part[]): Part => group(random.pick(['all', 'race']), ...parts)
+  return program(join(join(branch(), branch()), join(branch(), branch())), writing())
+}

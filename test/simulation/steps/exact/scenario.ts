@@ -2,7 +2,12 @@
 
 import { seededRandom } from '@klamm/base'
 import { type Part, type Program, programBesideFailure, programOf } from './programs.ts'
-import { programWithLateWinner, programWithoutAwait, programWithRace } from './retry-programs.ts'
+import {
+  programWithLateWinner,
+  programWithOutput,
+  programWithoutAwait,
+  programWithRace,
+} from './retry-programs.ts'
 
 /** `close` does not wait for running jobs. */
 const interruptions = ['deploy', 'kill', 'close', 'broker'] as const
@@ -61,6 +66,7 @@ const generators = {
   races: programWithRace,
   'late winners': programWithLateWinner,
   'forgotten awaits': programWithoutAwait,
+  'output in parallel branches': programWithOutput,
 }
 export type Family = keyof typeof generators
 export const families = Object.keys(generators) as Family[]

@@ -126,7 +126,9 @@ export class Service {
     const renames = edit === 'rename'
     const rehearses = this.#rehearsed.has(job)
     const given = { attemptsMade: job.attemptsMade, lacksSteps, renames }
-    const run = rehearses ? { ...given, number: 0, events: [] } : history.start(given)
+    // A killed process may still get through the rest of its turn.
+    const isUnseen = rehearses || this.#isKilled
+    const run = isUnseen ? { ...given, number: 0, events: [] } : history.start(given)
     const begun: string[] = []
     history.lastBegun = begun
     const note = (note: Note): void => {

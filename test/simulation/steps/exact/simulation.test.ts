@@ -63,3 +63,7 @@ test('a race keeps its winner in a retry while a step of another branch is held 
   const programs = Array.from({ length: 60 }, (_, i) => [`job-${i}`, program] as const)
   await simulateExact({ ...scenarioOf(1), programs, interruptions: [], changeMs: 150_000 })
 })
+
+test('a retried step keeps its place if another has left its back-off before it', async () => {
+  await simulateExact(scenarioOf(215_248_503))
+})

@@ -79,6 +79,8 @@ export class OutputReplay {
   #left = 0
   /** Unexpected calls of the replay. Whether they are new or changed shows only at its end. */
   readonly #held: Written[] = []
+  /** Those that `settle` has taken for changed. Each is new after all if an expected one is late. */
+  readonly #replacing: Written[] = []
   /** The calls of one turn beside a step, from the first that may repeat an expected one. */
   readonly #unsure: Written[] = []
 
@@ -128,6 +130,7 @@ export class OutputReplay {
     if (mayRepeat && this.#left > 0 && this.#own.take(hash)) {
       return --this.#left === 0 ? this.settle() : []
     }
+    if (isLate && isOwn && this.#own.take(hash)) return this.#replacing.splice(0, 1)
     if ((isReplaying || place.isLoose) && isOwn && this.#during.take(hash)) return []
     if (!isReplaying || this.#left === 0) return [...this.settle(), call]
     if (!isOwn) return [call]
@@ -140,6 +143,7 @@ export class OutputReplay {
   settle(): Written[] {
     const changed = Math.min(this.#left, this.#held.length)
     this.#left -= changed
-    return this.#held.splice(0).slice(changed)
+    for (const call of this.#held.splice(0, changed)) this.#replacing.push(call)
+    return this.#held.splice(0)
   }
 }

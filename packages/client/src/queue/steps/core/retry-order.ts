@@ -3,7 +3,7 @@
 // failure, and later ends wait for the movable steps that had begun before them.
 
 import type { JobStep, Overtaking } from '@klamm/protocol/jobs'
-import { followersOf } from './renamed-steps.ts'
+import { besideFailures, followersOf } from './renamed-steps.ts'
 
 const never = Number.POSITIVE_INFINITY
 /** How long an end waits for a step that may have beaten it, or may belong to a `catch`. */
@@ -14,8 +14,12 @@ const maxUncalled = 32
 export const caughtUp = 'klamm.caughtUp'
 
 const byFirstOrder = (a: JobStep, b: JobStep): number => (a.firstOrder ?? 0) - (b.firstOrder ?? 0)
+const lastPlaceOf = (steps: readonly JobStep[]): number =>
+  Math.max(0, ...steps.map(({ after = 0 }) => after))
 
 export class RetryOrder {
+  /** The steps with a fixed place that have begun during the search for renamed steps. */
+  readonly begunInSearch: ReadonlySet<JobStep | undefined>
   readonly #steps: readonly JobStep[]
   /** The retried steps whose ends the handler has yet to get, the first place first. */
   #retried: JobStep[]
@@ -57,15 +61,20 @@ export class RetryOrder {
     const kept = steps.filter(({ name }) => !isRemoved?.(name))
     const retried = kept.filter(({ firstOrder }) => firstOrder !== undefined)
     const ends = new Set(retried.map(({ order }) => order))
-    // A run that has given up the place, or a worker that does not know it, has set the order.
-    const isOvertaken = ({ firstOrder = 0, order = never }: JobStep): boolean =>
-      steps.some(({ after = 0, mayMove, firstOrder: own }) => {
+    this.#steps = steps
+    this.#retried = retried.sort(byFirstOrder)
+    const beside = besideFailures(steps).filter(({ name }) => !isRemoved?.(name))
+    // Every run's search for renamed steps passes these ends, after which the place still holds.
+    const searched = this.hasLoserBefore(beside) ? 0 : lastPlaceOf(beside)
+    const overtakersOf = ({ firstOrder = 0, order = never }: JobStep): JobStep[] =>
+      steps.filter(({ after = 0, mayMove, firstOrder: own }) => {
         // `mayMove` is false for the steps that only a rehearsal expects.
         const isFixed = mayMove === undefined && own === undefined
         return isFixed && after > firstOrder && after < order && !ends.has(after)
       })
-    this.#steps = steps
-    this.#retried = retried.filter(step => !isOvertaken(step)).sort(byFirstOrder)
+    // A run that has given up the place, or a worker that does not know it, has set the order.
+    this.#retried = retried.filter(step => lastPlaceOf(overtakersOf(step)) <= searched)
+    this.begunInSearch = new Set(this.#retried.flatMap(overtakersOf))
     this.#movable = kept.filter(({ mayMove }) => mayMove)
     this.#movable.sort((a, b) => (a.after ?? 0) - (b.after ?? 0))
     this.#hasPlaces = retried.length > 0
@@ -101,7 +110,7 @@ export class RetryOrder {
    */
   hasLoserBefore(steps: readonly JobStep[]): boolean {
     const place = this.#retried[0]?.firstOrder ?? never
-    const last = Math.max(0, ...steps.map(({ after = 0 }) => after))
+    const last = lastPlaceOf(steps)
     const answered = new Set(this.#steps.map(({ after, gapMs }) => (gapMs ? undefined : after)))
     return this.#steps.some(
       ({ order = 0 }) => order > place && order <= last && !answered.has(order),

@@ -261,7 +261,8 @@ export class StepReplay<Call> {
 
   /** The search for renamed steps comes first, and keeps to the stored order. */
   get #retriesNow(): RetryOrder | undefined {
-    return this.retries && !this.missing?.mayMove ? this.retries : undefined
+    const { retries, missing } = this
+    return missing?.mayMove || retries?.begunInSearch.has(missing) ? undefined : retries
   }
 
   get #next(): readonly [JobStep, Call] | undefined {
