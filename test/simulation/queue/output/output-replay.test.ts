@@ -366,3 +366,42 @@ test(
     expect(times.map(ms => ms < 5_000)).toEqual([true, true])
   }),
 )
+
+test.for(['a new step', 'nothing'])(
+  "a new value before %s is stored although another branch's is late in the replay",
+  next =>
+    onStore(async (kafka, { clock }) => {
+      const queue = await kafka.queue('q', quick)
+      const job = await queue.add('job', {})
+      let runs = 0
+      queue.worker(async ({ write }, { step }) => {
+        const branch = async (value: string, ms: number): Promise<void> => {
+          if (ms > 0) await clock.sleep(ms)
+          await write(value)
+          if (next !== 'nothing' && value === 'b') await step.run(value, () => {})
+        }
+        const main = async (): Promise<void> => {
+          await Promise.all([step.run('work', () => clock.sleep(50)), step.sleep('long', 60_000)])
+          await write('main')
+        }
+        const [a, b] = ++runs === 1 ? [0, 600_000] : [2_000, 0]
+        await Promise.all([branch('a', a), branch('b', b), main()])
+      })
+      expect((await textOf(queue, job.id)).split(' ').sort()).toEqual(['a', 'b', 'main'])
+    })(),
+)
+
+test(
+  'a changed value is not repeated if a stored step follows it beside a new one',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    queue.worker(async ({ write, attemptsMade }, { step }) => {
+      await clock.sleep(10)
+      await write(`attempt-${attemptsMade}`)
+      await Promise.all([attemptsMade > 0 && step.run('new', () => {}), step.sleep('stored', 100)])
+      if (attemptsMade === 0) throw new Error('again')
+    })
+    expect(await textOf(queue, job.id)).toBe('attempt-0')
+  }),
+)

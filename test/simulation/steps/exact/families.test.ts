@@ -18,6 +18,6 @@ test("a rival that was called in the turn of the winner's end has not followed i
   await simulateExact(scenarioOfFamily('races', 812_401_462, 30))
 })
 
-test.each([1013, 1043, 1056])("a new value does not pass for a late branch's (%i)", async seed => {
+test.each([1056, 2039, 2337, 3306])("a new value is not taken for another's (%i)", async seed => {
   await simulateExact(scenarioOfFamily('output in parallel branches', seed, 30))
 })

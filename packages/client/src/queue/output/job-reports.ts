@@ -122,6 +122,12 @@ export class JobReports {
       if (call.place.turn === turn) call.place = { ...call.place, isBeside: false }
   }
 
+  /** No stored step has followed the calls of this turn, so they replace no earlier ones. */
+  markAsNew(turn: number): void {
+    this.#send(replay => replay.release(turn))
+    this.#writeSoon()
+  }
+
   /**
    * Call right before a step or a wait is sent, so that the values are stored first. No later run
    * of the handler reports them again.
@@ -166,21 +172,25 @@ export class JobReports {
     const { clock } = this.#store.context.core.env
     this.#turnEnd ??= clock.setTimer(turnMs, () => {
       this.#send(replay => replay.endTurn())
-      // This starts the write.
-      void this.#writer.room()?.catch(() => {})
+      this.#writeSoon()
     })
   }
 
-  /** Sends the lines and values that a replay has held back. `release` must end the turn. */
+  #writeSoon(): void {
+    void this.#writer.room()?.catch(() => {})
+  }
+
+  /** Sends the lines and values that a replay has held back. */
   #send(release: (replay: OutputReplay) => readonly Written[]): void {
-    this.#turnEnd?.cancel()
-    this.#turnEnd = undefined
     for (const line of release(this.#replay.log)) this.#sendLine(line).catch(this.#host.onError)
     try {
       this.#append(release(this.#replay.output))
     } catch (error) {
       this.#writer.failure ??= asError(error)
     }
+    if (this.#replay.log.isUnsure || this.#replay.output.isUnsure) return
+    this.#turnEnd?.cancel()
+    this.#turnEnd = undefined
   }
 
   #append(values: readonly Written[]): void {

@@ -78,9 +78,9 @@ export class OutputReplay {
   /** How many of the handler's own calls are still expected. */
   #left = 0
   /** Unexpected calls of the replay. Whether they are new or changed shows only at its end. */
-  readonly #held: Written[] = []
-  /** Those that `settle` has taken for changed. Each is new after all if an expected one is late. */
-  readonly #replacing: Written[] = []
+  #held: Written[] = []
+  /** Those that `settle` has taken for changed. Each is new if an expected one still comes. */
+  #replacing: Written[] = []
   /** The calls of one turn beside a step, from the first that may repeat an expected one. */
   readonly #unsure: Written[] = []
 
@@ -101,7 +101,7 @@ export class OutputReplay {
 
   /** Returns the calls to store now. */
   take(call: Written): Written[] {
-    const { turn } = call.place
+    const turn = call.place.isBeside ? call.place.turn : undefined
     const count = this.#unsure.length
     const goesOn = count > 0 && count < this.#left && this.#unsure[0]?.place.turn === turn
     const earlier = goesOn || count === 0 ? undefined : this.endTurn()
@@ -137,6 +137,17 @@ export class OutputReplay {
     this.#held.push(call)
     // Some of them are new, whatever else comes.
     return this.#held.length > this.#left ? this.#held.splice(this.#left) : []
+  }
+
+  /** Returns the calls of this turn that were taken for changed ones. */
+  release(turn: number): Written[] {
+    const isOther = ({ place }: Written): boolean => place.turn !== turn
+    const calls = [...this.#replacing, ...this.#held]
+    this.#left += this.#replacing.length
+    this.#replacing = this.#replacing.filter(isOther)
+    this.#left -= this.#replacing.length
+    this.#held = this.#held.filter(isOther)
+    return calls.filter(call => !isOther(call))
   }
 
   /** Call when the replay is over. Returns the held calls that replace no earlier one. */

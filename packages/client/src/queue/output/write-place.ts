@@ -17,6 +17,6 @@ export interface WritePlace {
   readonly isLoose?: boolean
   /** Such a call while a step's function runs. A replay that skips the function may not make it. */
   readonly isBeside?: boolean
-  /** With `isBeside`: one number for calls with no await between them but that of each other. */
+  /** Outside steps: one number for calls with no await between them but that of each other. */
   readonly turn?: number | undefined
 }

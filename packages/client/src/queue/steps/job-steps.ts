@@ -294,6 +294,10 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     this.#unreached = { step }
   }
 
+  markAsNew(turn: number): void {
+    this.output?.markAsNew(turn)
+  }
+
   /** The hold that takes the place of the job's end, if the attempt fails with this error. */
   holdFor(fields: ErrorFields): StepHold | undefined {
     if (this.#settings.endsFailedReplays) return undefined

@@ -9,9 +9,11 @@ export class ReportPlaces {
   readonly #run: Run
   /** No ordinary await lies between the current code and a step's call or end. */
   #isAtStep = false
-  /** The `WritePlace.turn` of the current code, once it has reported something beside a step. */
+  /** The `WritePlace.turn` of the current code, once it has reported something. */
   #turn: number | undefined
   #turns = 0
+  /** The last turn that a step has followed, and whether it is open and only new ones have. */
+  #followed = { turn: 0, isNew: false }
 
   constructor(run: Run) {
     this.#run = run
@@ -25,8 +27,13 @@ export class ReportPlaces {
   }
 
   /** The handler calls a step. Returns the turn whose reports have thus proved to be its own. */
-  begun(): number | undefined {
+  begun(name: string): number | undefined {
     const turn = this.#turn
+    if (turn !== undefined) {
+      this.#endFollowed()
+      this.#followed = { turn, isNew: true }
+    }
+    this.#followed.isNew &&= this.#run.machine.replay.peek(name) === undefined
     this.#turn = undefined
     this.atStep()
     return turn
@@ -36,6 +43,7 @@ export class ReportPlaces {
   readonly leave = (): void => {
     this.#isAtStep = false
     this.#turn = undefined
+    this.#endFollowed()
   }
 
   /** Completes the place of a call outside steps, and sends it. */
@@ -46,7 +54,8 @@ export class ReportPlaces {
     const mayBeOpen = isConcurrent || unawaited.unobserved.size > 0
     const isLoose = mayBeOpen && !this.#isAtStep && !place.isBehind
     const isBeside = isLoose && this.runningFunctions > 0
-    const turn = isBeside ? (this.#turn ?? ++this.#turns) : undefined
+    const turn = this.#turn ?? ++this.#turns
+    this.#endFollowed()
     const sent = send({
       ...place,
       isPrompt: turns.isReacting && this.#isAtStep,
@@ -57,16 +66,23 @@ export class ReportPlaces {
       // An ordinary await can move a stored call past further ends, and may end in the turn of one.
       mayBeBehind: true,
     })
-    if (!isLoose) sent.then(this.atStep, this.atStep)
-    if (turn !== undefined) {
-      const enter = (): void => this.#enter(turn)
-      enter()
-      sent.then(enter, enter)
+    const goOn = (): void => {
+      if (!isLoose) this.atStep()
+      this.#enter(turn)
     }
+    this.#enter(turn)
+    sent.then(goOn, goOn)
     return sent
   }
 
+  #endFollowed(): void {
+    if (this.#followed.isNew) this.#run.host.markAsNew?.(this.#followed.turn)
+    this.#followed.isNew = false
+  }
+
   #enter(turn: number): void {
+    // The code has gone on to a step without awaiting its report.
+    if (turn === this.#followed.turn) return
     if (this.#turn === undefined) this.#run.clock.afterMicrotasks?.(this.leave)
     this.#turn = turn
   }
