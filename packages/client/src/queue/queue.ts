@@ -410,8 +410,8 @@ export class Queue<
   }
 
   /**
-   * Deletes a job with its history, and frees its id. Resolves with false if the job is unknown.
-   * Rejects with INVALID_RECORD_STATE while it is running.
+   * Deletes a job with its history. Resolves with false if the job is unknown, but frees its id
+   * either way. Rejects with INVALID_RECORD_STATE while it is running.
    */
   async remove(id: string): Promise<boolean> {
     checkJobId(id)

@@ -143,7 +143,7 @@ test.each(['before', 'after'])(
       if (when === 'after') expect(await sums.retry(jobs.sum.id)).toBe(true)
       await parts.remove(jobs.part.id)
       await world.clock.sleep(1_000)
-      const refusal = 'its dependency "part" has failed and was deleted'
+      const refusal = 'its dependency "part" has no result and no job'
       await expect(sums.retry(jobs.sum.id)).rejects.toThrow(refusal)
       expect(await sums.deadLetters.redrive({ all: true })).toBe(0)
       expect((await sums.getJob(jobs.sum.id))?.state).toBe('dead')
@@ -272,4 +272,28 @@ test.each(['runs', 'has ended'])(
       if (when === 'runs') await end('a', 'resolve')
       expect(await parent()).toMatchObject({ state: 'completed', result: 'completed' })
     })(),
+)
+
+test(
+  "a flow whose shared child has left the history names the cure, and that frees the child's id",
+  onStore(async (kafka, world) => {
+    const parts = await kafka.queue('parts', { partitions: 1, history: { count: 1 } })
+    const sums = await kafka.queue('sums')
+    let runs = 0
+    parts.worker(() => ++runs)
+    sums.worker(async job => (await job.dependencies()).part?.result)
+    const flow = async () => {
+      const { jobs } = await kafka.addFlow([
+        { ref: 'part', queue: parts, opts: { jobId: 'shared' } },
+        { ref: 'sum', queue: sums, dependsOn: ['part'] },
+      ])
+      return await jobs.sum.waitUntilFinished()
+    }
+    expect([await flow(), await flow()]).toEqual([1, 1])
+    await (await parts.add('other', {})).waitUntilFinished()
+    await world.clock.sleep(10_000)
+    await expect(flow()).rejects.toThrow('remove its id from that queue')
+    await parts.remove('shared')
+    expect(await flow()).toBe(3)
+  }),
 )

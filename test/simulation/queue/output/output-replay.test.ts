@@ -391,17 +391,90 @@ test.for(['a new step', 'nothing'])(
     })(),
 )
 
+test.for([0, undefined])(
+  'a changed value before an unstored step is not repeated after a close with timeout %s',
+  timeoutMs =>
+    onStore(async (kafka, { clock }) => {
+      const queue = await kafka.queue('q', quick)
+      const job = await queue.add('job', {})
+      const start = (build: string) =>
+        queue.worker(
+          async ({ write }, { step }) => {
+            const branch = async (): Promise<void> => {
+              await step.run('load', () => clock.sleep(timeoutMs ?? 4_000))
+              await write(build)
+              await step.run('send', () => clock.sleep(20_000))
+            }
+            const other = () => clock.sleep(timeoutMs === 0 ? 1_000 : 8_000)
+            await Promise.all([branch(), step.run('other', other)])
+          },
+          { stopBetweenSteps: true },
+        )
+      const first = start('first')
+      await clock.sleep(3_000)
+      await first.close({ timeoutMs })
+      start('second')
+      expect(await textOf(queue, job.id)).toBe('first')
+    })(),
+)
+
 test(
-  'a changed value is not repeated if a stored step follows it beside a new one',
+  'a job that is held for an added step logs no changed line again',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', quick)
     const job = await queue.add('job', {})
-    queue.worker(async ({ write, attemptsMade }, { step }) => {
+    for (const build of ['first', 'added', 'rollback']) {
+      const worker = queue.worker(async ({ log }, { step }) => {
+        await log(build)
+        if (build === 'added') await step.run('new', () => {})
+        await step.sleep('pause', 900_000)
+      })
+      await clock.sleep(600_000)
+      await worker.close()
+    }
+    const { log = [], state } = (await queue.getJob(job.id)) ?? {}
+    expect([state, ...log.map(({ text }) => text)]).toEqual(['completed', 'first'])
+  }),
+)
+
+test(
+  'a changed value does not take the place of a later one that equals its first form',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    let runs = 0
+    queue.worker(async ({ write }, { step }) => {
+      void step.sleep('deadline', 120_000)
+      await write(++runs === 1 ? 'busy' : 'idle')
+      await step.sleep('pause', 60_000)
+      await step.run('work', () => write('work'))
       await clock.sleep(10)
-      await write(`attempt-${attemptsMade}`)
-      await Promise.all([attemptsMade > 0 && step.run('new', () => {}), step.sleep('stored', 100)])
-      if (attemptsMade === 0) throw new Error('again')
+      await write('busy')
     })
-    expect(await textOf(queue, job.id)).toBe('attempt-0')
+    expect(await textOf(queue, job.id)).toBe('busy work busy')
+  }),
+)
+
+test(
+  'a worker that closes between steps leaves no log line to repeat',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    const names = ['charge', 'pack', 'ship']
+    for (const _ of names) {
+      const worker = queue.worker(
+        async ({ log }, { step }) => {
+          for (const name of names) {
+            await log(`${name} at ${clock.wallMs()}`)
+            await step.run(name, () => clock.sleep(5_000))
+          }
+        },
+        { stopBetweenSteps: true },
+      )
+      await clock.sleep(3_000)
+      await worker.close()
+    }
+    const { log = [] } = (await queue.getJob(job.id)) ?? {}
+    expect(log.map(({ text }) => text.split(' ')[0])).toEqual(names)
   }),
 )

@@ -50,7 +50,7 @@ export function retryJob(
   if (store.kind.retry(store, job)) return true
   const ref = deletedDependency(store, job)
   if (ref !== undefined) {
-    return wrongState(job, `retried: its dependency ${quoted(ref)} has failed and was deleted`)
+    return wrongState(job, `retried: its dependency ${quoted(ref)} has no result and no job`)
   }
   unlistJob(store, job)
   deleteResult(store, job)

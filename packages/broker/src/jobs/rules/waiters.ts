@@ -17,7 +17,8 @@ export function waitForExisting(store: Store, id: string, links: Links): void {
   if (!isAwaited(links)) return
   const job = currentJob(store, id)
   if (job === undefined) {
-    const error = `job ${id} is a duplicate of one that is not in the history of its queue any more`
+    const cause = "is a duplicate of a finished job, whose result has left its queue's history"
+    const error = `job ${id} ${cause}; remove its id from that queue to let it run again`
     postEnding(store, id, links, { state: 'dead', error, deleted: 'now' })
     return
   }

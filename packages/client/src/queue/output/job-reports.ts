@@ -21,6 +21,8 @@ interface Marks {
   readonly log?: KeptCalls | undefined
   /** The position of the last progress outside steps. */
   readonly progress?: number | undefined
+  /** The hashes of the names of the steps that such calls have led to, which may have no row. */
+  readonly next?: readonly string[] | undefined
 }
 
 /** A job thread's call of a step follows the values of its turn well within this time. */
@@ -55,6 +57,7 @@ export class JobReports {
   readonly #values: Value[] = []
   readonly #lines: Line[] = []
   #progress: number | undefined
+  readonly #next: string[] = []
   #replay: ReturnType<typeof replayOf>
   #lineCount: number
   #isLogFull = false
@@ -116,16 +119,14 @@ export class JobReports {
   }
 
   /** The code that made the calls of this turn went on to a step, so a replay makes them too. */
-  markAsOwn(turn: number): void {
+  ledTo(turn: number, step: string, isStored: boolean): void {
+    const hash = hashOf(Buffer.from(step))
+    const isNew = !isStored && !this.#replay.next.has(hash)
+    if (isNew) this.#next.push(hash)
     this.#send(replay => replay.endTurn(turn))
+    if (isNew) for (const replay of [this.#replay.output, this.#replay.log]) replay.markAsNew(turn)
     for (const call of [...this.#values, ...this.#lines])
       if (call.place.turn === turn) call.place = { ...call.place, isBeside: false }
-  }
-
-  /** No stored step has followed the calls of this turn, so they replace no earlier ones. */
-  markAsNew(turn: number): void {
-    this.#send(replay => replay.release(turn))
-    this.#writeSoon()
   }
 
   /**
@@ -133,12 +134,13 @@ export class JobReports {
    * of the handler reports them again.
    */
   keep(at: Checkpoint): void {
-    this.#send(replay => replay.endTurn())
+    this.#send(replay => replay.checkpoint())
     const output = keptOf(this.#values.splice(0), at.isConcurrent)
     const log = keptOf(this.#lines.splice(0), at.isConcurrent)
-    const marks = { output, log, progress: this.#progress }
+    const next = this.#next.length > 0 ? this.#next.splice(0) : undefined
+    const marks = { output, log, progress: this.#progress, next }
     this.#progress = undefined
-    if ((output ?? log ?? marks.progress) !== undefined) {
+    if ((output ?? log ?? marks.progress ?? next) !== undefined) {
       this.#marks.push(marks)
       const stored = { ...marks, output: output && { ...output, own: undefined } }
       this.#writer.keep({ keeps: output?.own, marks: JSON.stringify(stored) })
@@ -149,14 +151,15 @@ export class JobReports {
   /** The handler starts from its top in another thread, because its own has ended. */
   restart(): void {
     this.#writer.restart(sizeOf(this.#values.splice(0)))
-    this.#lines.length = 0
+    this.#lines.length = this.#next.length = 0
     this.#progress = undefined
     this.#replay = replayOf(this.#marks)
   }
 
   /** Sends the rest. The promise, if there is one, resolves when that is stored or has failed. */
-  end(suspension: Checkpoint | undefined): Promise<void> | undefined {
-    this.#send(replay => [...replay.endTurn(), ...replay.settle()])
+  end(suspension: Checkpoint | undefined, isHeld: boolean): Promise<void> | undefined {
+    // The new step of a held job never starts, and may be a stored one under another name.
+    this.#send(replay => [...replay.endTurn(), ...(isHeld ? [] : replay.settle())])
     if (suspension !== undefined) this.keep(suspension)
     return this.#writer.flush()
   }
@@ -172,25 +175,21 @@ export class JobReports {
     const { clock } = this.#store.context.core.env
     this.#turnEnd ??= clock.setTimer(turnMs, () => {
       this.#send(replay => replay.endTurn())
-      this.#writeSoon()
+      // This starts the write.
+      void this.#writer.room()?.catch(() => {})
     })
   }
 
-  #writeSoon(): void {
-    void this.#writer.room()?.catch(() => {})
-  }
-
-  /** Sends the lines and values that a replay has held back. */
+  /** Sends the lines and values that a replay has held back. `release` must end the turn. */
   #send(release: (replay: OutputReplay) => readonly Written[]): void {
+    this.#turnEnd?.cancel()
+    this.#turnEnd = undefined
     for (const line of release(this.#replay.log)) this.#sendLine(line).catch(this.#host.onError)
     try {
       this.#append(release(this.#replay.output))
     } catch (error) {
       this.#writer.failure ??= asError(error)
     }
-    if (this.#replay.log.isUnsure || this.#replay.output.isUnsure) return
-    this.#turnEnd?.cancel()
-    this.#turnEnd = undefined
   }
 
   #append(values: readonly Written[]): void {
@@ -223,12 +222,14 @@ function replayOf(marks: readonly Marks[]): {
   log: OutputReplay
   hasLines: boolean
   progress: number
+  next: Set<string>
 } {
   const lines = marks.flatMap(({ log }) => log ?? [])
   return {
     output: new OutputReplay(marks.flatMap(({ output }) => output ?? [])),
     log: new OutputReplay(lines),
     hasLines: lines.length > 0,
+    next: new Set(marks.flatMap(({ next }) => next ?? [])),
     progress: marks.reduce((last, { progress = -1 }) => Math.max(last, progress), -1),
   }
 }

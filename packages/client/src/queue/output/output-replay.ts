@@ -79,7 +79,9 @@ export class OutputReplay {
   #left = 0
   /** Unexpected calls of the replay. Whether they are new or changed shows only at its end. */
   #held: Written[] = []
-  /** Those that `settle` has taken for changed. Each is new if an expected one still comes. */
+  /** The turns among them that have led to a step which no earlier run has called there. */
+  readonly #newTurns = new Set<number | undefined>()
+  /** The calls that were taken for changed since the last step. An expected one may still come. */
   #replacing: Written[] = []
   /** The calls of one turn beside a step, from the first that may repeat an expected one. */
   readonly #unsure: Written[] = []
@@ -119,10 +121,20 @@ export class OutputReplay {
     })
   }
 
+  markAsNew(turn: number): void {
+    if (this.#held.length > 0) this.#newTurns.add(turn)
+  }
+
+  /** Returns the calls to store before a step or a wait. */
+  checkpoint(): Written[] {
+    this.#replacing = []
+    return [...this.endTurn(), ...this.#takeNew()]
+  }
+
   #take(call: Written): Written[] {
     const { hash, place } = call
     const isReplaying = place.isBehind || place.position <= this.#until
-    if (place.step !== undefined) return isReplaying ? [call] : [...this.settle(), call]
+    if (place.step !== undefined) return [...(isReplaying ? this.#takeNew() : this.settle()), call]
     // A function that runs is new work, and so is what its callbacks write.
     const isOwn = !place.isBeside
     const isLate = !place.isPrompt && this.#late.count(hash) > 0
@@ -130,31 +142,35 @@ export class OutputReplay {
     if (mayRepeat && this.#left > 0 && this.#own.take(hash)) {
       return --this.#left === 0 ? this.settle() : []
     }
-    if (isLate && isOwn && this.#own.take(hash)) return this.#replacing.splice(0, 1)
+    if (isLate && isOwn && this.#replacing.length > 0 && this.#own.take(hash))
+      return this.#replacing.splice(0, 1)
     if ((isReplaying || place.isLoose) && isOwn && this.#during.take(hash)) return []
     if (!isReplaying || this.#left === 0) return [...this.settle(), call]
     if (!isOwn) return [call]
     this.#held.push(call)
     // Some of them are new, whatever else comes.
-    return this.#held.length > this.#left ? this.#held.splice(this.#left) : []
-  }
-
-  /** Returns the calls of this turn that were taken for changed ones. */
-  release(turn: number): Written[] {
-    const isOther = ({ place }: Written): boolean => place.turn !== turn
-    const calls = [...this.#replacing, ...this.#held]
-    this.#left += this.#replacing.length
-    this.#replacing = this.#replacing.filter(isOther)
-    this.#left -= this.#replacing.length
-    this.#held = this.#held.filter(isOther)
-    return calls.filter(call => !isOther(call))
+    if (this.#held.length <= this.#left) return []
+    return [...this.#takeNew(), ...this.#held.splice(this.#left)]
   }
 
   /** Call when the replay is over. Returns the held calls that replace no earlier one. */
   settle(): Written[] {
-    const changed = Math.min(this.#left, this.#held.length)
-    this.#left -= changed
-    for (const call of this.#held.splice(0, changed)) this.#replacing.push(call)
-    return this.#held.splice(0)
+    const marked = this.#takeNew()
+    const changed = this.#held.splice(0, this.#left)
+    this.#left -= changed.length
+    for (const call of changed) this.#replacing.push(call)
+    return [...marked, ...this.#held.splice(0)]
+  }
+
+  /** Takes the held calls of the new turns, in order with any beyond those expected. */
+  #takeNew(): Written[] {
+    if (this.#newTurns.size === 0) return []
+    let room = this.#left
+    const { held = [], taken = [] } = Object.groupBy(this.#held, ({ place }) =>
+      !this.#newTurns.has(place.turn) && room-- > 0 ? 'held' : 'taken',
+    )
+    this.#held = held
+    this.#newTurns.clear()
+    return taken
   }
 }

@@ -373,7 +373,7 @@ export class HandlerSteps implements Run {
   #call<T>(request: StepRequest, work?: Work): Promise<T> {
     const { machine } = this
     const call = new StepCall(this, request, work, runningStep(this))
-    const turn = call.isInner ? undefined : this.places.begun(call.name)
+    const turn = call.isInner ? undefined : this.places.begun()
     if (turn !== undefined) request.turn = turn
     if (call.kind === 'invoke' || !call.isInner) {
       this.unawaited.unobserved.add(call)

@@ -151,8 +151,8 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   #begin(request: StepRequest): void {
     const { name } = request
     this.begun.delete(name)
-    if (request.turn !== undefined) this.output?.markAsOwn(request.turn)
     checkStep(request)
+    if (request.turn !== undefined) this.output?.ledTo(request.turn, name, !!this.#ends.get(name))
     if ('time' in request) warnOfSeconds(this.store.context, 'step.sleepUntil', request.time)
     this.run?.beginning()
     if (!this.#ends.get(name) && ++this.#count > jobLimits.steps) {
@@ -282,6 +282,9 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   release(): void {
+    const isBehind = this.#unreached ? this.#unreached.step : this.held.job.steps?.length
+    // The next worker replays the way to the parked steps, and would log its lines again.
+    if (!isBehind) this.output?.keep({ isConcurrent: this.begun.size > 1 })
     this.run?.release()
   }
 
@@ -292,10 +295,6 @@ export class JobSteps extends StepClaim implements AttemptSteps {
 
   setUnreached(step: string | undefined): void {
     this.#unreached = { step }
-  }
-
-  markAsNew(turn: number): void {
-    this.output?.markAsNew(turn)
   }
 
   /** The hold that takes the place of the job's end, if the attempt fails with this error. */

@@ -12,8 +12,6 @@ export class ReportPlaces {
   /** The `WritePlace.turn` of the current code, once it has reported something. */
   #turn: number | undefined
   #turns = 0
-  /** The last turn that a step has followed, and whether it is open and only new ones have. */
-  #followed = { turn: 0, isNew: false }
 
   constructor(run: Run) {
     this.#run = run
@@ -27,13 +25,8 @@ export class ReportPlaces {
   }
 
   /** The handler calls a step. Returns the turn whose reports have thus proved to be its own. */
-  begun(name: string): number | undefined {
+  begun(): number | undefined {
     const turn = this.#turn
-    if (turn !== undefined) {
-      this.#endFollowed()
-      this.#followed = { turn, isNew: true }
-    }
-    this.#followed.isNew &&= this.#run.machine.replay.peek(name) === undefined
     this.#turn = undefined
     this.atStep()
     return turn
@@ -43,7 +36,6 @@ export class ReportPlaces {
   readonly leave = (): void => {
     this.#isAtStep = false
     this.#turn = undefined
-    this.#endFollowed()
   }
 
   /** Completes the place of a call outside steps, and sends it. */
@@ -55,7 +47,6 @@ export class ReportPlaces {
     const isLoose = mayBeOpen && !this.#isAtStep && !place.isBehind
     const isBeside = isLoose && this.runningFunctions > 0
     const turn = this.#turn ?? ++this.#turns
-    this.#endFollowed()
     const sent = send({
       ...place,
       isPrompt: turns.isReacting && this.#isAtStep,
@@ -75,14 +66,7 @@ export class ReportPlaces {
     return sent
   }
 
-  #endFollowed(): void {
-    if (this.#followed.isNew) this.#run.host.markAsNew?.(this.#followed.turn)
-    this.#followed.isNew = false
-  }
-
   #enter(turn: number): void {
-    // The code has gone on to a step without awaiting its report.
-    if (turn === this.#followed.turn) return
     if (this.#turn === undefined) this.#run.clock.afterMicrotasks?.(this.leave)
     this.#turn = turn
   }

@@ -123,8 +123,6 @@ export interface StepHost {
   hold(hold: StepHold): void
   /** Names the step or undo that a failure of the run would now leave unreached, if any. */
   setUnreached(step: string | undefined): void
-  /** The reports of this `WritePlace.turn` have led only to steps that are not stored. */
-  markAsNew?(turn: number): void
   /** Moves the job's timeout, also back. */
   extendTimeout(ms: number): void
   /** The handler has gone on after `suspend` or `hold`. */

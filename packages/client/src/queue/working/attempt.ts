@@ -151,7 +151,8 @@ export class Attempt<Data, Result> implements Holder {
     assert(this.#end === undefined, 'an attempt ends once')
     if (end.type !== 'returned') this.saveValidations()
     const isConcurrent = (this.#steps?.waits.length ?? 0) > 1
-    const written = this.#output?.end(end.type === 'suspended' ? { isConcurrent } : undefined)
+    const suspension = end.type === 'suspended' ? { isConcurrent } : undefined
+    const written = this.#output?.end(suspension, this.#steps?.heldAt !== undefined)
     this.#end = end
     if (written !== undefined) this.#writes = Promise.all([this.#writes, written])
     const flushed =

@@ -63,7 +63,7 @@ export type JobEnd = { readonly isBroken: boolean } & (
 export interface ThreadMethods
   extends JobMethods,
     Pick<
-      Required<StepHost>,
+      StepHost,
       | 'begin'
       | 'prepare'
       | 'fail'
@@ -78,7 +78,6 @@ export interface ThreadMethods
       | 'hold'
       | 'savePatch'
       | 'setUnreached'
-      | 'markAsNew'
       | 'extendTimeout'
     > {
   /** Gets the value as JSON, because a copy between threads would ignore `toJSON`. */
@@ -380,7 +379,6 @@ function hostOver(
     rerun: (patienceMs, overtaking) => ask('rerun', patienceMs, overtaking),
     extendTimeout: ms => void ask('extendTimeout', ms),
     setUnreached: step => void ask('setUnreached', step),
-    markAsNew: turn => void ask('markAsNew', turn),
     savePatch: marker => ask('savePatch', marker),
     halt: message => void ask('halt', message),
     judge: verdict => void ask('judge', verdict),

@@ -48,7 +48,6 @@ export class ThreadCalls {
       hold: hold => run.steps.hold(hold),
       extendTimeout: ms => run.steps.extendTimeout(ms),
       setUnreached: step => run.steps.setUnreached(step),
-      markAsNew: turn => run.steps.markAsNew?.(turn),
       savePatch: marker => run.steps.savePatch(marker),
       halt: message => run.steps.halt(message),
       judge: verdict => run.steps.judge(verdict),
