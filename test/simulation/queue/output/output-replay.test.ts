@@ -456,25 +456,22 @@ test(
 )
 
 test(
-  'a worker that closes between steps leaves no log line to repeat',
+  'the output before the step at which a closing worker has stopped gives way to the next run',
   onStore(async (kafka, { clock }) => {
     const queue = await kafka.queue('q', quick)
     const job = await queue.add('job', {})
-    const names = ['charge', 'pack', 'ship']
-    for (const _ of names) {
+    for (const answer of ['first', 'second']) {
       const worker = queue.worker(
-        async ({ log }, { step }) => {
-          for (const name of names) {
-            await log(`${name} at ${clock.wallMs()}`)
-            await step.run(name, () => clock.sleep(5_000))
-          }
+        async ({ write }, { step }) => {
+          await step.run('load', () => clock.sleep(5_000))
+          await write(answer)
+          await step.run('save', () => answer)
         },
         { stopBetweenSteps: true },
       )
       await clock.sleep(3_000)
       await worker.close()
     }
-    const { log = [] } = (await queue.getJob(job.id)) ?? {}
-    expect(log.map(({ text }) => text.split(' ')[0])).toEqual(names)
+    expect(await textOf(queue, job.id)).toBe('second')
   }),
 )

@@ -21,7 +21,7 @@ interface Marks {
   readonly log?: KeptCalls | undefined
   /** The position of the last progress outside steps. */
   readonly progress?: number | undefined
-  /** The hashes of the names of the steps that such calls have led to, which may have no row. */
+  /** The hashes of the names of the steps that began after such calls, and may have no row. */
   readonly next?: readonly string[] | undefined
 }
 
@@ -118,11 +118,13 @@ export class JobReports {
     return true
   }
 
-  /** The code that made the calls of this turn went on to a step, so a replay makes them too. */
-  ledTo(turn: number, step: string, isStored: boolean): void {
+  /** The code that made the calls of `turn` has gone on to the step, so a replay makes them too. */
+  beginStep(step: string, turn: number | undefined, isStored: boolean): void {
+    if (turn === undefined && this.#values.length + this.#lines.length === 0) return
     const hash = hashOf(Buffer.from(step))
     const isNew = !isStored && !this.#replay.next.has(hash)
     if (isNew) this.#next.push(hash)
+    if (turn === undefined) return
     this.#send(replay => replay.endTurn(turn))
     if (isNew) for (const replay of [this.#replay.output, this.#replay.log]) replay.markAsNew(turn)
     for (const call of [...this.#values, ...this.#lines])

@@ -152,7 +152,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     const { name } = request
     this.begun.delete(name)
     checkStep(request)
-    if (request.turn !== undefined) this.output?.ledTo(request.turn, name, !!this.#ends.get(name))
+    this.output?.beginStep(name, request.turn, this.#ends.get(name) !== undefined)
     if ('time' in request) warnOfSeconds(this.store.context, 'step.sleepUntil', request.time)
     this.run?.beginning()
     if (!this.#ends.get(name) && ++this.#count > jobLimits.steps) {
@@ -282,9 +282,6 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   release(): void {
-    const isBehind = this.#unreached ? this.#unreached.step : this.held.job.steps?.length
-    // The next worker replays the way to the parked steps, and would log its lines again.
-    if (!isBehind) this.output?.keep({ isConcurrent: this.begun.size > 1 })
     this.run?.release()
   }
 
