@@ -195,7 +195,7 @@ test('a job that cannot be retried is counted as failed, and the exit code is 1'
   await expect.poll(() => inspector.undelivered(), patiently).toBe(0)
   const { code, out, err } = await klamm('retry', 'refusing', '--all', '--json')
   expect([code, JSON.parse(out)]).toEqual([1, { retried: 1, failed: 1 }])
-  expect(err).toContain('was deleted')
+  expect(err).toContain('has no result and no job')
 })
 
 test('a job that enters the state after the count is not changed', async () => {

@@ -80,6 +80,19 @@ test.concurrent('a report says if the service commits nothing even without fault
   expect(message).toMatch(/^found a bug.*has not committed all its records, even while idle$/s)
 })
 
+test.concurrent('lateResultMs does not shorten the wait for work before its fault', async () => {
+  let isSlow = false
+  const { bug } = await search({
+    ...{ only: failedPut, lateResultMs: 0 },
+    log: line => void (isSlow = line.endsWith(failedPut)),
+    act(id, cluster) {
+      const seed = () => cluster.seed({ orders: { messages: [id] } })
+      return isSlow ? void setTimeout(seed, 8_000) : seed()
+    },
+  })
+  expect(bug).toMatchObject({ fault: failedPut, outcome: 'missing' })
+})
+
 test.concurrent('a request that the brokers refuse allows no verdict, unless accepted', async () => {
   const options = { env: { OLD_REQUEST: '1' }, only: failedPut, lateResultMs: 0 }
   const refusal = 'the service sent OffsetFetch v0, but the brokers need v1 to'

@@ -168,7 +168,7 @@ class Search {
     const { timeoutMs, lateResultMs } = service.settings
     const watched = new Set<string>()
     for (let round = 1; ; round++) {
-      const result = await service.attempt([], timeoutMs, Math.max(timeoutMs, lateResultMs))
+      const result = await service.attempt([], timeoutMs, lateResultMs)
       this.#checkTimeout(result)
       if (result.error !== undefined) {
         const what = `a run without faults must pass, but it failed\n${runText(result)}`

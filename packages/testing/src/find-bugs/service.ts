@@ -148,7 +148,8 @@ export class Service implements AsyncDisposable {
 
   /**
    * Gives the service new work under the faults of `plan`. The run fails if the service is silent
-   * for `workMs` with work left, or for `resultMs` with none left while `check` fails.
+   * for `workMs` with work left, or for `resultMs` with none left while `check` fails. Before a
+   * fault, that is at least `timeoutMs`: a service that commits early may only be slow to begin.
    */
   async attempt(plan: Plan, workMs: number, resultMs: number): Promise<Result> {
     const run = this.#nextRun(plan)
@@ -170,7 +171,8 @@ export class Service implements AsyncDisposable {
       if (left.length > 0) return { run, error, isTimeout, left }
       // A check during which the service did something proves nothing.
       if (run.activeMs !== activeMs) continue
-      if (error === undefined || run.idleMs >= resultMs) return { run, error, isTimeout, left }
+      const limitMs = Math.max(resultMs, run.injected > 0 ? 0 : this.settings.timeoutMs)
+      if (error === undefined || run.idleMs >= limitMs) return { run, error, isTimeout, left }
     }
   }
 
