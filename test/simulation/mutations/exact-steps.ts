@@ -1,6 +1,7 @@
 // Bugs that break a rule of the replay. Each must be found by the invariant of its rule.
 
 import { JobReports } from '../../../packages/client/src/queue/output/job-reports.ts'
+import { OutputReplay } from '../../../packages/client/src/queue/output/output-replay.ts'
 import { RetryOrder } from '../../../packages/client/src/queue/steps/core/retry-order.ts'
 import { RunMachine } from '../../../packages/client/src/queue/steps/core/run-machine.ts'
 import { StepReplay } from '../../../packages/client/src/queue/steps/core/step-replay.ts'
@@ -123,6 +124,13 @@ export const exactStepMutations: readonly Mutation[] = [
         return place?.isLoose ? undefined : original.call(this, value, place)
       }
     }),
+  ),
+  bug(
+    'pairs-new-output',
+    'EXACT-5',
+    "a replay takes a branch's new value for the changed form of a late one",
+    () => method(OutputReplay.prototype, 'markAsNew', () => () => {}),
+    'output in parallel branches',
   ),
   bug(
     'races-anew',

@@ -4,6 +4,8 @@ import { AsyncResource } from 'node:async_hooks'
 import type { OutputEntry, Queue } from '@klamm/client'
 import type { Simulation } from 'klamm/simulation'
 import { expect, test } from 'vitest'
+import { OutputWriter } from '../../../../packages/client/src/queue/output/output-writer.ts'
+import { method } from '../../mutations/mutation.ts'
 import { inMode } from '../../steps/modes.ts'
 import { aborted, eventsOf, onStore } from '../world.ts'
 
@@ -416,6 +418,55 @@ test.for([0, undefined])(
       start('second')
       expect(await textOf(queue, job.id)).toBe('first')
     })(),
+)
+
+test(
+  'a changed value is not repeated if its marks do not name the step after it',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    const start = (build: string) =>
+      queue.worker(async ({ write }, { step }) => {
+        const branch = async (): Promise<void> => {
+          await write(build)
+          await step.run('send', () => clock.sleep(20_000))
+        }
+        await Promise.all([step.run('other', () => clock.sleep(1_000)), branch()])
+      })
+    const undo = method(OutputWriter.prototype, 'keep', original => {
+      return function (kept) {
+        const marks = kept?.marks && JSON.stringify({ ...JSON.parse(kept.marks), next: undefined })
+        original.call(this, kept && { ...kept, marks })
+      }
+    })
+    const first = start('first')
+    await clock.sleep(3_000)
+    await first.close({ timeoutMs: 0 }).finally(undo)
+    start('second')
+    expect(await textOf(queue, job.id)).toBe('first')
+  }),
+)
+
+test(
+  'a changed line is not repeated if another step has ended while the handler awaited it',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    const start = (build: string) =>
+      queue.worker(async ({ log }, { step }) => {
+        const branch = async (): Promise<void> => {
+          await log(build)
+          await step.run('send', () => clock.sleep(20_000))
+        }
+        await Promise.all([step.run('other', () => {}), branch()])
+      })
+    const first = start('first')
+    await clock.sleep(3_000)
+    await first.close({ timeoutMs: 0 })
+    start('second')
+    await job.waitUntilFinished()
+    expect((await queue.getJob(job.id))?.log?.map(({ text }) => text)).toEqual(['first'])
+  }),
 )
 
 test(

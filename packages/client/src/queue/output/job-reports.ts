@@ -21,8 +21,13 @@ interface Marks {
   readonly log?: KeptCalls | undefined
   /** The position of the last progress outside steps. */
   readonly progress?: number | undefined
-  /** The hashes of the names of the steps that began after such calls, and may have no row. */
+  /**
+   * The hashes of the names of the steps that began after such calls, and may have no row. If it is
+   * missing, any step may have.
+   */
   readonly next?: readonly string[] | undefined
+  /** The handler was awaiting `job.log`, so `next` may lack the step after that line. */
+  readonly isLogging?: true | undefined
 }
 
 /** A job thread's call of a step follows the values of its turn well within this time. */
@@ -61,6 +66,7 @@ export class JobReports {
   #replay: ReturnType<typeof replayOf>
   #lineCount: number
   #isLogFull = false
+  #awaitedLines = 0
   /** Set while calls wait for the end of their turn. */
   #turnEnd: Timer | undefined
 
@@ -74,7 +80,8 @@ export class JobReports {
     // Output that was stored below `klamm.version` 6 has no position.
     const until = keptUntil ?? (held.job.stepEnds ?? 0) - 1
     const late = keptUntil === undefined ? own : undefined
-    if (own !== '') this.#marks.push({ output: { until, own, late } })
+    const next = keptUntil === -1 ? [] : undefined
+    if (own !== '') this.#marks.unshift({ output: { until, own, late }, next })
     this.#replay = replayOf(this.#marks)
     this.#lineCount = held.job.logLines ?? 0
   }
@@ -104,7 +111,8 @@ export class JobReports {
     else {
       const sent = this.#replay.log.take(line).map(each => this.#sendLine(each))
       this.#limitTurn(this.#replay.log)
-      await Promise.all(sent)
+      this.#awaitedLines += 1
+      await Promise.all(sent).finally(() => (this.#awaitedLines -= 1))
     }
   }
 
@@ -126,7 +134,7 @@ export class JobReports {
     if (isNew) this.#next.push(hash)
     if (turn === undefined) return
     this.#send(replay => replay.endTurn(turn))
-    if (isNew) for (const replay of [this.#replay.output, this.#replay.log]) replay.markAsNew(turn)
+    if (isNew) for (const replay of this.#replay.withNext) replay.markAsNew(turn)
     for (const call of [...this.#values, ...this.#lines])
       if (call.place.turn === turn) call.place = { ...call.place, isBeside: false }
   }
@@ -139,10 +147,10 @@ export class JobReports {
     this.#send(replay => replay.checkpoint())
     const output = keptOf(this.#values.splice(0), at.isConcurrent)
     const log = keptOf(this.#lines.splice(0), at.isConcurrent)
-    const next = this.#next.length > 0 ? this.#next.splice(0) : undefined
-    const marks = { output, log, progress: this.#progress, next }
+    const [next, isLogging] = [this.#next.splice(0), this.#awaitedLines > 0 || undefined]
+    const marks = { output, log, progress: this.#progress, next, isLogging }
     this.#progress = undefined
-    if ((output ?? log ?? marks.progress ?? next) !== undefined) {
+    if ((output ?? log ?? marks.progress ?? next[0]) !== undefined) {
       this.#marks.push(marks)
       const stored = { ...marks, output: output && { ...output, own: undefined } }
       this.#writer.keep({ keeps: output?.own, marks: JSON.stringify(stored) })
@@ -225,11 +233,17 @@ function replayOf(marks: readonly Marks[]): {
   hasLines: boolean
   progress: number
   next: Set<string>
+  /** Those of the two for whose calls `next` is complete. */
+  withNext: OutputReplay[]
 } {
   const lines = marks.flatMap(({ log }) => log ?? [])
+  const output = new OutputReplay(marks.flatMap(({ output }) => output ?? []))
+  const log = new OutputReplay(lines)
+  const complete = marks.at(-1)?.isLogging ? [output] : [output, log]
   return {
-    output: new OutputReplay(marks.flatMap(({ output }) => output ?? [])),
-    log: new OutputReplay(lines),
+    output,
+    log,
+    withNext: marks.every(({ next }) => next !== undefined) ? complete : [],
     hasLines: lines.length > 0,
     next: new Set(marks.flatMap(({ next }) => next ?? [])),
     progress: marks.reduce((last, { progress = -1 }) => Math.max(last, progress), -1),
