@@ -84,7 +84,9 @@ test.concurrent('lateResultMs does not shorten the wait for work before its faul
   let isSlow = false
   const { bug } = await search({
     ...{ only: failedPut, lateResultMs: 0 },
-    log: line => void (isSlow = line.endsWith(failedPut)),
+    log(line) {
+      isSlow = line.endsWith(failedPut)
+    },
     act(id, cluster) {
       const seed = () => cluster.seed({ orders: { messages: [id] } })
       return isSlow ? void setTimeout(seed, 8_000) : seed()
