@@ -447,26 +447,29 @@ test(
   }),
 )
 
-test(
-  'a changed line is not repeated if another step has ended while the handler awaited it',
-  onStore(async (kafka, { clock }) => {
-    const queue = await kafka.queue('q', quick)
-    const job = await queue.add('job', {})
-    const start = (build: string) =>
-      queue.worker(async ({ log }, { step }) => {
-        const branch = async (): Promise<void> => {
-          await log(build)
-          await step.run('send', () => clock.sleep(20_000))
-        }
-        await Promise.all([step.run('other', () => {}), branch()])
-      })
-    const first = start('first')
-    await clock.sleep(3_000)
-    await first.close({ timeoutMs: 0 })
-    start('second')
-    await job.waitUntilFinished()
-    expect((await queue.getJob(job.id))?.log?.map(({ text }) => text)).toEqual(['first'])
-  }),
+test.for(['log', 'updateProgress'] as const)(
+  'a changed value or line is not repeated if a step has ended while the handler awaited %s',
+  report =>
+    onStore(async (kafka, { clock }) => {
+      const queue = await kafka.queue('q', quick)
+      const job = await queue.add('job', {})
+      const start = (build: string) =>
+        queue.worker(async (job, { step }) => {
+          const branch = async (): Promise<void> => {
+            await job.write(build)
+            await job[report](build)
+            await step.run('send', () => clock.sleep(20_000))
+          }
+          await Promise.all([step.run('other', () => {}), branch()])
+        })
+      const first = start('first')
+      await clock.sleep(3_000)
+      await first.close({ timeoutMs: 0 })
+      start('second')
+      expect(await textOf(queue, job.id)).toBe('first')
+      const { log = [] } = (await queue.getJob(job.id)) ?? {}
+      expect(log.map(({ text }) => text)).toEqual(report === 'log' ? ['first'] : [])
+    })(),
 )
 
 test(

@@ -26,8 +26,8 @@ interface Marks {
    * missing, any step may have.
    */
   readonly next?: readonly string[] | undefined
-  /** The handler was awaiting `job.log`, so `next` may lack the step after that line. */
-  readonly isLogging?: true | undefined
+  /** The handler was awaiting such a call, so `next` may lack the step after it. */
+  readonly isAwaiting?: true | undefined
 }
 
 /** A job thread's call of a step follows the values of its turn well within this time. */
@@ -66,7 +66,7 @@ export class JobReports {
   #replay: ReturnType<typeof replayOf>
   #lineCount: number
   #isLogFull = false
-  #awaitedLines = 0
+  #awaitedCalls = 0
   /** Set while calls wait for the end of their turn. */
   #turnEnd: Timer | undefined
 
@@ -99,7 +99,8 @@ export class JobReports {
     const hash = place.step === undefined ? hashOf(bytes) : ''
     this.#append(this.#replay.output.take({ text: base64Of(bytes), hash, place }))
     this.#limitTurn(this.#replay.output)
-    return this.#writer.room()
+    const room = this.#writer.room()
+    return room && this.awaited(room, place)
   }
 
   async log(text: string, place: WritePlace = this.#start): Promise<void> {
@@ -111,9 +112,15 @@ export class JobReports {
     else {
       const sent = this.#replay.log.take(line).map(each => this.#sendLine(each))
       this.#limitTurn(this.#replay.log)
-      this.#awaitedLines += 1
-      await Promise.all(sent).finally(() => (this.#awaitedLines -= 1))
+      await this.awaited(Promise.all(sent), place)
     }
+  }
+
+  /** Call with whatever a write, a log line or progress makes the handler wait for. */
+  async awaited(sent: Promise<unknown>, place: WritePlace | undefined): Promise<void> {
+    const count = place?.step === undefined ? 1 : 0
+    this.#awaitedCalls += count
+    await sent.finally(() => (this.#awaitedCalls -= count))
   }
 
   /** Whether to store the progress that the handler reports here. */
@@ -134,7 +141,8 @@ export class JobReports {
     if (isNew) this.#next.push(hash)
     if (turn === undefined) return
     this.#send(replay => replay.endTurn(turn))
-    if (isNew) for (const replay of this.#replay.withNext) replay.markAsNew(turn)
+    if (isNew && this.#replay.hasAllNext)
+      for (const replay of [this.#replay.output, this.#replay.log]) replay.markAsNew(turn)
     for (const call of [...this.#values, ...this.#lines])
       if (call.place.turn === turn) call.place = { ...call.place, isBeside: false }
   }
@@ -147,8 +155,8 @@ export class JobReports {
     this.#send(replay => replay.checkpoint())
     const output = keptOf(this.#values.splice(0), at.isConcurrent)
     const log = keptOf(this.#lines.splice(0), at.isConcurrent)
-    const [next, isLogging] = [this.#next.splice(0), this.#awaitedLines > 0 || undefined]
-    const marks = { output, log, progress: this.#progress, next, isLogging }
+    const [next, isAwaiting] = [this.#next.splice(0), this.#awaitedCalls > 0 || undefined]
+    const marks = { output, log, progress: this.#progress, next, isAwaiting }
     this.#progress = undefined
     if ((output ?? log ?? marks.progress ?? next[0]) !== undefined) {
       this.#marks.push(marks)
@@ -233,17 +241,13 @@ function replayOf(marks: readonly Marks[]): {
   hasLines: boolean
   progress: number
   next: Set<string>
-  /** Those of the two for whose calls `next` is complete. */
-  withNext: OutputReplay[]
+  hasAllNext: boolean
 } {
   const lines = marks.flatMap(({ log }) => log ?? [])
-  const output = new OutputReplay(marks.flatMap(({ output }) => output ?? []))
-  const log = new OutputReplay(lines)
-  const complete = marks.at(-1)?.isLogging ? [output] : [output, log]
   return {
-    output,
-    log,
-    withNext: marks.every(({ next }) => next !== undefined) ? complete : [],
+    output: new OutputReplay(marks.flatMap(({ output }) => output ?? [])),
+    log: new OutputReplay(lines),
+    hasAllNext: marks.every(({ next }) => next !== undefined) && !marks.at(-1)?.isAwaiting,
     hasLines: lines.length > 0,
     next: new Set(marks.flatMap(({ next }) => next ?? [])),
     progress: marks.reduce((last, { progress = -1 }) => Math.max(last, progress), -1),

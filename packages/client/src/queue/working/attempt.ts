@@ -281,7 +281,8 @@ export class Attempt<Data, Result> implements Holder {
       updateProgress: async (progress, place) => {
         const value = base64Of(store.format.progress.encode(progress, id))
         if (!this.#reports.takesProgress(place)) return
-        await this.#write({ op: 'progress', claim, value }).catch(worker.onError)
+        const sent = this.#write({ op: 'progress', claim, value }).catch(worker.onError)
+        await this.#reports.awaited(sent, place)
       },
       log: (text, place) => this.#log(text, place),
       write: (value, place) => this.#writeOutput(value, place),
