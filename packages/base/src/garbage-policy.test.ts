@@ -10,6 +10,8 @@ class Thread {
   /** What the process's other threads hold. */
   application = 0
   pooledPerSecond = 0
+  /** The garbage at which V8 collects by itself. */
+  step = Number.POSITIVE_INFINITY
   readonly #policy: GarbagePolicy
   readonly #heap: number
   readonly #backgroundMs: number
@@ -34,6 +36,7 @@ class Thread {
       this.#garbage += (garbagePerSecond * ms) / 1_000
       this.#resident = Math.max(this.#resident, this.#garbage)
       this.peak = Math.max(this.peak, this.#garbage)
+      if (this.#garbage > this.step) this.#garbage = 0
       if (this.#nowMs >= this.#backgroundEndMs) {
         this.#backgroundEndMs = Number.POSITIVE_INFINITY
         this.#garbage = 0
@@ -91,16 +94,9 @@ test('a load that only reuses buffers is not interrupted by a trim', () => {
   expect(thread.actions).toEqual([])
 })
 
-test('a heavy load collects only at the limit, even if its garbage grows slowly', () => {
-  const thread = new Thread(20, 200, 128 * mebibyte)
-  thread.pooledPerSecond = 100
-  thread.run(1, 0, 0)
-  thread.run(120, 2, 0.9)
-  expect(thread.actions).toEqual(['start', 'start', 'start'])
-})
-
 test('a steady load of small requests is not taken for a burst that has ended', () => {
   const thread = new Thread(20, 200, 128 * mebibyte)
+  thread.step = 8
   thread.run(10, 0, 0)
   thread.actions.length = 0
   thread.run(600, 2, 0.4)
@@ -108,8 +104,7 @@ test('a steady load of small requests is not taken for a burst that has ended', 
 })
 
 test.each([
-  { perSecond: 1, peak: 18, collections: 38 },
-  { perSecond: 4, peak: 43, collections: 60 },
+  { perSecond: 1, peak: 66, collections: 10 },
   { perSecond: 64, peak: 90, collections: 600 },
 ])(
   '$perSecond MiB of garbage a second stay below $peak MiB',
@@ -151,6 +146,7 @@ test('an idle thread returns the memory of its start, and is then left alone', (
 
 test('a thread that has small requests from its start on returns the memory of that start', () => {
   const thread = new Thread(20, 200, 128 * mebibyte)
+  thread.step = 8
   thread.run(600, 1, 0.4)
   expect(thread.actions.filter(action => action === 'trim')).toHaveLength(1)
 })
@@ -162,6 +158,15 @@ test('a growing application has a busy thread trimmed at most once a minute', ()
     thread.run(5, 1, 0.4)
   }
   expect(thread.actions.filter(action => action === 'trim')).toHaveLength(5)
+})
+
+test('under steady small requests, a trim needs no collection', () => {
+  const thread = new Thread(20, 200, 128 * mebibyte)
+  thread.run(20, 0.1, 0.4)
+  thread.actions.length = 0
+  thread.application += 40
+  thread.run(70, 0.1, 0.4)
+  expect(thread.actions).toEqual(['trim'])
 })
 
 test('a large heap is collected only above the ceiling, because the pause is long', () => {

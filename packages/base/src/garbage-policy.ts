@@ -39,12 +39,6 @@ const maxCollectedHeapBytes = 128 * mebibyte
 /** A background collection starts at this part of the limit, so that it can end below the limit. */
 const startFraction = 0.5
 
-/**
- * Small requests would take a minute to reach that part, and the peak stays resident. So once `ms`
- * have passed since the last collection, `bytes` of garbage are enough, or half of a larger heap.
- */
-const slowGrowth = { ms: 10_000, bytes: 16 * mebibyte } as const
-
 /** A background collection that has not ended after this long was never started. */
 const maxBackgroundMs = 3_000
 
@@ -73,7 +67,6 @@ export class GarbagePolicy {
   #floorBytes = Number.POSITIVE_INFINITY
   #heapFloorBytes = Number.POSITIVE_INFINITY
   #mayCollectMs = 0
-  #collectedMs = 0
   /** When the background collection in progress is given up. */
   #backgroundEndMs = 0
   #hasCollectionEnded = false
@@ -86,8 +79,6 @@ export class GarbagePolicy {
   #hadLoad = false
   /** The same for a load that has allocated many buffers. */
   #hadBurst = false
-  /** Whether the last window had heavy traffic, whose memory is returned when it ends. */
-  #isPoolBusy = false
   #returnedMs = Number.NEGATIVE_INFINITY
   /** The least resident memory since memory was last returned. */
   #residentFloorBytes = Number.POSITIVE_INFINITY
@@ -121,8 +112,13 @@ export class GarbagePolicy {
       this.#mustTrim = false
       return 'trim'
     }
-    this.#mustTrim = this.#hasLoadEnded(sample)
-    const isDue = this.#mustTrim || grownBytes > this.#startBytes(sample.nowMs)
+    const needsCollection = this.#isStarting || this.#hadBurst || !this.#isBusy
+    // Under steady small requests V8 collects often enough by itself.
+    if (this.#hasLoadEnded(sample)) {
+      if (!needsCollection) return 'trim'
+      this.#mustTrim = true
+    }
+    const isDue = this.#mustTrim || grownBytes > startFraction * garbageBytes
     if (!isHeapSmall || !isDue) return undefined
     this.#backgroundEndMs = sample.nowMs + maxBackgroundMs
     return 'start'
@@ -138,15 +134,7 @@ export class GarbagePolicy {
     this.#hasCollectionEnded = true
   }
 
-  /** The garbage at which a background collection starts. */
-  #startBytes(nowMs: number): number {
-    const bytes = startFraction * this.#limits.garbageBytes
-    if (this.#isPoolBusy || nowMs - this.#collectedMs < slowGrowth.ms) return bytes
-    return Math.min(bytes, Math.max(slowGrowth.bytes, this.#heapFloorBytes / 2))
-  }
-
   #setFloor(sample: MemorySample): void {
-    this.#collectedMs = sample.nowMs
     this.#floorBytes = sample.heapBytes + sample.bufferBytes
     this.#heapFloorBytes = sample.heapBytes
     this.#backgroundEndMs = 0
@@ -162,7 +150,6 @@ export class GarbagePolicy {
     if (start !== undefined && sample.nowMs - start.nowMs < quiet.ms) return false
     const pooledBytes = sample.pooledBytes - (start ?? sample).pooledBytes
     const allocatedBytes = this.#allocatedBytes + pooledBytes
-    this.#isPoolBusy = pooledBytes >= quiet.bytes
     this.#windowStart = sample
     this.#allocatedBytes = 0
     if (start === undefined) return false

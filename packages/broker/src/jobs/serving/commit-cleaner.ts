@@ -56,8 +56,11 @@ export class CommitCleaner {
     return this.#isBroken || this.#offset < this.#log.logStartOffset
   }
 
-  /** Works for about as long as copying `length` bytes takes. Call it between commits. */
-  clean(store: Store, endOffset: number, length: number): void {
+  /**
+   * Works for about as long as copying `length` bytes takes, on `commits` commits at most. Returns
+   * what is left of `length` after those. Call it between commits.
+   */
+  clean(store: Store, endOffset: number, length: number, commits: number): number {
     const { rows } = store
     const copied = new Set<string>()
     let readBytes = 0
@@ -69,14 +72,16 @@ export class CommitCleaner {
     }
     for (const batch of this.#log.batches(this.#offset, endOffset)) {
       if (batch.baseOffset > this.#offset) break
-      if (leftBytes() <= 0 || (readBytes > 0 && !this.#log.allowance.mayRead())) return
+      if (leftBytes() <= 0 || (readBytes > 0 && !this.#log.allowance.mayRead())) return 0
+      if (commits === 0) return leftBytes() / readsPerCopy
       if (isStateBatch(batch)) {
         this.#changes ??= this.#read()
         if (this.#changes === undefined) break
         const from = this.#at
         this.#at = visitCurrentRows(rows.tree, this.#changes, from, from + leftBytes(), copy)
         readBytes += this.#at - from
-        if (this.#at < this.#changes.array.length) return
+        if (this.#at < this.#changes.array.length) return 0
+        commits -= 1
         this.#at = 0
         this.#changes = undefined
         this.#cleanOffset = batch.lastOffset + 1
@@ -84,6 +89,7 @@ export class CommitCleaner {
       this.#offset = batch.lastOffset + 1
     }
     this.#isBroken = this.#offset < endOffset
+    return 0
   }
 
   /** Undefined if the batch is corrupt. The replica stays online, since a rewrite replaces it. */

@@ -27,6 +27,8 @@ import { ReaderRetention } from './reader-retention.ts'
 
 /** What one commit copies. */
 const partLength = 64 * 1024
+/** A part has hundreds of small commits. Reading them all in one turn would delay requests. */
+const commitsPerTurn = 24
 const partsPerTurn = { usual: 1, onFullDisk: 8 }
 /**
  * Each byte that is appended meanwhile needs this many bytes of work. If the background turns fall
@@ -97,6 +99,8 @@ export class Reclaimer {
   readonly #policy = new ReclaimPolicy()
   readonly #retention: ReaderRetention
   #cleaner: CommitCleaner
+  /** How far the log was in the page cache at the last look. */
+  #loadedOffset = 0
   /** Set while there is work. */
   #method: ReclaimMethod | undefined
   /** See `workPerByte`. */
@@ -138,9 +142,9 @@ export class Reclaimer {
     if (this.#method === undefined || parts > 0) this.#method = this.#nextMethod()
     for (; parts > 0 && this.#method !== undefined; parts--) {
       if (this.#method === 'clean') {
-        const loadedOffset = this.#loadedOffset()
-        if (loadedOffset <= this.#cleaner.offset) return
-        this.#cleanPart(loadedOffset)
+        if (this.#loadedOffset <= this.#cleaner.offset && !this.#load()) return
+        const isUrgent = owedParts > 0 || isSpaceWanted()
+        this.#owedBytes += this.#cleanPart(isUrgent ? partLength : commitsPerTurn)
       } else this.#rewritePart()
       this.#owedBytes = Math.max(0, this.#owedBytes - partLength)
       this.#scheduleDeletion()
@@ -172,18 +176,19 @@ export class Reclaimer {
     return this.#pending === undefined ? 'rewrite' : undefined
   }
 
-  /** How far the cleaner can read without waiting for the disk. A load requests a change. */
-  #loadedOffset(): number {
+  /** Whether the cleaner can go on without waiting for the disk. A load requests a change. */
+  #load(): boolean {
     const { partition } = this.#options
-    if (!partition.log.allowance.isCold) return Number.POSITIVE_INFINITY
+    if (!partition.log.allowance.isCold) return true
     const request = loadFrom(partition, this.#cleaner.offset, 4 * partLength)
-    const { endOffset, isWhole } = partition.log.loader.loaded(request, this.#onLoad)
-    return isWhole ? Number.POSITIVE_INFINITY : endOffset
+    this.#loadedOffset = partition.log.loader.loaded(request, this.#onLoad).endOffset
+    return this.#loadedOffset > this.#cleaner.offset
   }
 
   readonly #onLoad = (): void => this.#options.callAt(0)
 
-  #cleanPart(loadedOffset: number): void {
+  /** Returns the work of a part that is left after that many commits. */
+  #cleanPart(commits: number): number {
     const { store, partition, commit } = this.#options
     const { meta } = store
     const { log } = partition
@@ -191,11 +196,13 @@ export class Reclaimer {
     // The copies of a commit free nothing until it is finished, so that is done in any case.
     const isDue = this.#policy.isDue(this.#usage())
     const endOffset = isDue ? this.#keptFrom() : this.#cleaner.offset + 1
-    this.#cleaner.clean(store, Math.min(endOffset, loadedOffset), partLength)
+    const end = log.allowance.isCold ? Math.min(endOffset, this.#loadedOffset) : endOffset
+    const left = this.#cleaner.clean(store, end, partLength, commits)
     meta.completeFrom = this.#cleaner.cleanOffset
     commit()
     const copiedBytes = log.sizeBytes - sizeBytes
     this.#policy.cleaned(this.#usage(), this.#cleaner.offset, log.logEndOffset, copiedBytes)
+    return left
   }
 
   #rewritePart(): void {

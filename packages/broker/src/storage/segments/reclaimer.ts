@@ -17,10 +17,10 @@ import type { StoredLog } from './stored-log.ts'
 export const stepBytes = 1024 * 1024
 /**
  * A segment file stores one list of batches for each LMDB transaction that wrote to the file. One
- * call of `Reclaimer.step` reads at most this number of lists while it looks for batches to move.
+ * call of `Reclaimer.step` reads at most this number of lists, and moves about as many batches.
  * The reads are synchronous, and take a few milliseconds at this limit.
  */
-export const stepRecords = 1_000
+export const stepRecords = 128
 /**
  * The maximum number of index pages that one call of `Reclaimer.step` reads from disk. The step
  * looks up each batch of a segment file in the index of the batch's log. Many logs share the file,
@@ -152,7 +152,7 @@ export class Reclaimer {
   async *moveLog(number: number, endId: number): AsyncGenerator<void, void> {
     for (let offset = 0; ; yield) {
       const log = this.#options.logOf(number)
-      const next = log?.findStoredBefore(endId, offset, stepRecords)
+      const next = log?.findStoredBefore(endId, offset, 8 * stepRecords)
       if (log === undefined || next === undefined) return
       offset = next.baseOffset
       try {
@@ -267,7 +267,7 @@ function addMoves(
 ): number {
   const { checkpointRows, segmentId } = record.header
   let leftBytes = stepBytes
-  for (const batches of moves.values()) leftBytes -= bytesOf(batches)
+  for (const batches of moves.values()) leftBytes -= costOf(batches)
   for (let row = Math.max(firstRow, checkpointRows); row < record.rowCount; row++) {
     if (pages.loadCount >= maxLoadCount) return row
     if (row > firstRow && !loads.allowance.mayRead()) return row
@@ -280,15 +280,13 @@ function addMoves(
     const moving = moves.get(log)
     if (moving?.some(batch => batch.baseOffset === baseOffset) === true) continue
     if (moving !== undefined || leftBytes <= 0) return row
-    const batches = log.consecutiveBatchesFrom(baseOffset, leftBytes)
+    const batches = log.consecutiveBatchesFrom(baseOffset, leftBytes).slice(0, stepRecords)
     moves.set(log, batches)
-    leftBytes -= bytesOf(batches)
+    leftBytes -= costOf(batches)
   }
   return record.rowCount
 }
 
-function bytesOf(batches: readonly BatchInfo[]): number {
-  let sum = 0
-  for (const { sizeInBytes } of batches) sum += sizeInBytes
-  return sum
+function costOf(batches: readonly BatchInfo[]): number {
+  return batches.reduce((sum, each) => sum + Math.max(each.sizeInBytes, stepBytes / stepRecords), 0)
 }
