@@ -3,6 +3,7 @@
 // neither: it knows nothing of a budget for buffers, and it does not collect in a thread that has
 // stopped allocating.
 
+import { Buffer } from 'node:buffer'
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import type { BufferPool } from '../buffers.ts'
 import { type GarbageLimits, GarbagePolicy } from '../garbage-policy.ts'
@@ -28,6 +29,8 @@ let timer: Timeout | undefined
 export function keepMemory({ buffers, youngBytes, ...limits }: MemoryKeeperOptions): void {
   // Bun's collector counts buffers, and also runs in an idle thread.
   if (isBun) return
+  // Node cuts small buffers from blocks of this size. One that survives keeps its whole block.
+  Buffer.poolSize = 8 * 1024
   const policy = new GarbagePolicy(limits)
   // Only a full collection finalizes an object.
   const collections = new FinalizationRegistry<void>(() => policy.collectionEnded())

@@ -57,9 +57,9 @@ const maxWaitMs = 10_000
  */
 const followerLag = { ms: 200, bytes: bytesPerStep / 2 }
 /**
- * A leader keeps committed batches in the log's cache for at least this long, for the claims that
- * read their data. Batches that stay for seconds reach V8's old generation, and cause full
- * garbage collections.
+ * A leader keeps committed batches in the log's cache for at least this long while jobs wait, for
+ * the claims that read their data. Batches that stay for seconds reach V8's old generation, and
+ * cause full garbage collections.
  */
 const leaderCacheMs = 100
 
@@ -88,7 +88,7 @@ export class StoreReplica {
     this.#progress = new Notifier(clock)
     const onEvent = (): void => {
       const leader = this.#leading?.leader
-      if (leader !== undefined) this.#uncacheCommitted()
+      if (leader !== undefined) this.#uncacheCommitted(leader)
       if (leader === undefined && this.#mayLag()) {
         this.#lagTimer ??= clock.setTimer(followerLag.ms, wake)
       } else if (leader === undefined || !leader.isLeading || leader.hasNews) wake()
@@ -192,11 +192,13 @@ export class StoreReplica {
     return Math.min(bytesPerStep, Math.max(bytesPerTurn, this.#owedBytes / 4))
   }
 
-  #uncacheCommitted(): void {
+  #uncacheCommitted({ store, hasNews }: StoreLeader): void {
+    const { log, highWatermark } = this.partition
+    if (store.meta.counts.waiting === 0 && !hasNews) log.uncache(highWatermark)
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs < this.#cached.untilMs) return
-    this.partition.log.uncache(this.#cached.offset)
-    this.#cached = { offset: this.partition.highWatermark, untilMs: nowMs + leaderCacheMs }
+    log.uncache(this.#cached.offset)
+    this.#cached = { offset: highWatermark, untilMs: nowMs + leaderCacheMs }
   }
 
   #mayLag(): boolean {
