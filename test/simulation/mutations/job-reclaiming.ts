@@ -30,13 +30,14 @@ export const jobReclaimingMutations: readonly Mutation[] = [
   ),
   bug('JOB-15', 'cleans-live-data', 'cleaning copies a row without its data', () =>
     method(CommitCleaner.prototype, 'clean', original => {
-      return function (store, endOffset, length) {
-        original.call(this, store, endOffset, length)
+      return function (store, ...limits) {
+        const left = original.call(this, store, ...limits)
         for (const number of store.unloggedPayloads.keys()) {
           const key = kinds.payload + digits(number)
           store.rows.set(key, store.rows.get(key) as string)
         }
         store.unloggedPayloads.clear()
+        return left
       }
     }),
   ),

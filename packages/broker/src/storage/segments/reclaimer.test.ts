@@ -5,7 +5,7 @@ import { splitBatches } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { CrashEngine, replace } from '../testing/crash-engine.ts'
 import { contents, crashed, fill, fillSegments, open, settled } from '../testing/filled-store.ts'
-import { worstSegment } from './reclaimer.ts'
+import { stepRecords, worstSegment } from './reclaimer.ts'
 import type { PartitionLog, SegmentStore } from './segment-store.ts'
 import type { Segment } from './segments.ts'
 
@@ -63,6 +63,22 @@ test('a log with long retention does not pin the segments that it wrote to', asy
   expect(await contents(await open(await crashed(engine)))).toEqual(before)
   expect(kept.logEndOffset).toBe(10)
   expect(await reclaimAll(store)).toBe(0)
+})
+
+test('a step moves a limited number of small batches', async () => {
+  const store = await open(new CrashEngine(), { segmentBytes: 1_000_000 })
+  const [kept, passing] = [store.log('kept-0'), store.log('passing-0')]
+  fill(kept, 10 * stepRecords)
+  for (let i = 0; i < 40; i++) {
+    fill(passing, 1, 100_000)
+    if (i % 10 === 0) fill(store.log('other-0'), 1)
+    await passing.whenDurable(passing.logEndOffset)
+  }
+  await passing.setLogStartOffset(passing.logEndOffset)
+  await settled()
+  const before = await contents(store)
+  expect(await reclaimAll(store)).toBeGreaterThanOrEqual(10)
+  expect(await contents(store)).toEqual(before)
 })
 
 test('does not empty segments whose data is mostly live', async () => {

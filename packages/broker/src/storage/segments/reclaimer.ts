@@ -280,7 +280,7 @@ function addMoves(
     const moving = moves.get(log)
     if (moving?.some(batch => batch.baseOffset === baseOffset) === true) continue
     if (moving !== undefined || leftBytes <= 0) return row
-    const batches = log.consecutiveBatchesFrom(baseOffset, leftBytes).slice(0, stepRecords)
+    const batches = log.consecutiveBatchesFrom(baseOffset, leftBytes, stepRecords)
     moves.set(log, batches)
     leftBytes -= costOf(batches)
   }

@@ -251,15 +251,15 @@ export class StoredLog implements PartitionLog {
     return index.segmentId(n) === segmentId && index.sequence(n) === sequence
   }
 
-  /** Consecutive batches in one segment, starting at `baseOffset`, until `maxBytes` is reached. */
-  consecutiveBatchesFrom(baseOffset: number, maxBytes: number): BatchInfo[] {
+  /** Consecutive batches in one segment, starting at `baseOffset`, until a limit is reached. */
+  consecutiveBatchesFrom(baseOffset: number, maxBytes: number, maxCount = maxBytes): BatchInfo[] {
     const { index } = this.#state
     const run: BatchInfo[] = []
     let n = index.findPosition(baseOffset)
     const segmentId = index.segmentId(n)
     for (let bytes = 0; n < index.end && bytes < maxBytes; n = index.next(n)) {
       if (run.length > 0 && index.isEvicted(n) && !this.allowance.mayRead()) break
-      if (index.segmentId(n) !== segmentId || index.sequence(n) < 0) break
+      if (index.segmentId(n) !== segmentId || index.sequence(n) < 0 || run.length >= maxCount) break
       run.push(index.info(n))
       bytes += index.sizeOf(n)
     }
