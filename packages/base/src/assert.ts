@@ -29,3 +29,15 @@ export function present<T>(value: T | null | undefined, invariant: string): T {
 export function unreachable(value: never): never {
   throw new InvariantError(`unreachable: ${JSON.stringify(value)}`)
 }
+
+type ErrorClass = new (...args: never[]) => Error
+
+/** Returns undefined if `work` throws an error of this class. Any other error is passed on. */
+export function unlessThrown<T>(type: ErrorClass, work: () => T): T | undefined {
+  try {
+    return work()
+  } catch (error) {
+    if (error instanceof type) return undefined
+    throw error
+  }
+}

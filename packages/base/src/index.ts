@@ -1,6 +1,6 @@
 // Pure building blocks: no I/O, no clock, no randomness of their own.
 
-export { assert, InvariantError, present, unreachable } from './assert.ts'
+export { assert, InvariantError, present, unlessThrown, unreachable } from './assert.ts'
 export { Backoff, type BackoffOptions, backoffMs } from './backoff.ts'
 export {
   assertNotReleased,

@@ -3,6 +3,7 @@
 // compresses records, so it runs in a worker thread (see pooled-cleaner.ts). Under simulation it
 // runs inline.
 
+import { unlessThrown } from '@klamm/base'
 import {
   type BatchHeader,
   filterBatch,
@@ -215,10 +216,5 @@ function isOutdated(
  * Compaction ignores the keys in an unreadable batch and leaves the batch unchanged.
  */
 function ifReadable<T>(work: () => T): T | undefined {
-  try {
-    return work()
-  } catch (error) {
-    if (error instanceof RecordsError) return undefined
-    throw error
-  }
+  return unlessThrown(RecordsError, work)
 }

@@ -1,5 +1,6 @@
 // Lists the batches of a data directory as they are stored.
 
+import { unlessThrown } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
 import {
   type CompressionName,
@@ -83,7 +84,7 @@ function* dumpReplica(
   const { index } = state
   let n = index.findPosition(Math.max(offset, state.startOffset))
   for (; n < index.end; n = index.next(n)) {
-    const bytes = ifIntact(() => storedBatches(segments, index, [n], topic)[0])
+    const bytes = unlessThrown(StorageError, () => storedBatches(segments, index, [n], topic)[0])
     const info = index.info(n)
     const records = withRecords && bytes !== undefined ? recordsOf(bytes) : undefined
     yield {
@@ -109,21 +110,7 @@ function* dumpReplica(
   }
 }
 
-function ifIntact(read: () => Uint8Array | undefined): Uint8Array | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (error instanceof StorageError) return undefined
-    throw error
-  }
-}
-
 /** Returns undefined if the producer wrote malformed records. */
 function recordsOf(batch: Uint8Array): readonly StoredRecord[] | undefined {
-  try {
-    return [...readRecords(batch)]
-  } catch (error) {
-    if (error instanceof RecordsError) return undefined
-    throw error
-  }
+  return unlessThrown(RecordsError, () => [...readRecords(batch)])
 }

@@ -35,3 +35,12 @@ export function unseal(key: Uint8Array, sealed: Uint8Array, what: string): unkno
 export function corruptionError(what: string): StorageError {
   return new StorageError('corrupt', `${what} is corrupt`)
 }
+
+export function unlessCorrupt<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof StorageError && error.code === 'corrupt') return undefined
+    throw error
+  }
+}

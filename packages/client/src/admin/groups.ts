@@ -1,5 +1,6 @@
 // Lists, describes and deletes groups.
 
+import { unlessThrown } from '@klamm/base'
 import {
   DecodeError,
   DeleteGroups,
@@ -142,12 +143,7 @@ function memberOf(
  */
 function decoded<T>(decode: (bytes: Uint8Array) => T, bytes: Uint8Array): T | undefined {
   if (bytes.byteLength === 0) return undefined
-  try {
-    return decode(bytes)
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined
-    throw error
-  }
+  return unlessThrown(DecodeError, () => decode(bytes))
 }
 
 /** Resolves with the ids of the groups that were deleted. */

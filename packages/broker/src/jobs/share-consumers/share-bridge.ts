@@ -5,7 +5,7 @@
 // Other clients than Klamm's do not renew a lock while their application works. The leader extends
 // it for as long as the member is in the group (invariant JOB-40).
 
-import { BufferOwner, giveTo, release } from '@klamm/base'
+import { BufferOwner, giveTo, release, unlessThrown } from '@klamm/base'
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 import { type Claim, type JobOutcome, jobLimits } from '@klamm/protocol/jobs'
 import type { Acknowledgement, ShareError } from '../../share/core/acknowledgements.ts'
@@ -422,12 +422,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
 
   /** Undefined if the leader has gone, or has failed during `work`. */
   #ifLeading<T>(work: () => T): T | undefined {
-    try {
-      return work()
-    } catch (error) {
-      if (error instanceof KafkaError) return undefined
-      throw error
-    }
+    return unlessThrown(KafkaError, work)
   }
 }
 

@@ -2,8 +2,7 @@
 // may hold either old or new data, so LMDB's B-trees cannot be trusted. They serve only as hints
 // about where to look. An entry is accepted only if its own checksum matches.
 
-import { StorageError } from '@klamm/base/env'
-import { unseal } from '../sealed-value.ts'
+import { unlessCorrupt, unseal } from '../sealed-value.ts'
 import { verifyBatch } from '../segments/batch-row.ts'
 import { IndexRecord } from '../segments/index-record.ts'
 import { sequenceKey, sequenceOfKey } from '../segments/segments.ts'
@@ -224,13 +223,4 @@ function spanOf(leaf: Leaf, rank: number): Span {
 function bySequence(leaf: Leaf | undefined): Map<number, Entry> {
   const entries = (leaf?.entries ?? []).filter(({ key }) => key.length === 8)
   return new Map(entries.map(entry => [sequenceOfKey(entry.key), entry]))
-}
-
-function unlessCorrupt<T>(read: () => T): T | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (error instanceof StorageError && error.code === 'corrupt') return undefined
-    throw error
-  }
 }

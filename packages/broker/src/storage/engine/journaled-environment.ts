@@ -5,6 +5,7 @@
 
 import { fillFrom } from '@klamm/base'
 import { type Environment, type Put, StorageError } from '@klamm/base/env'
+import { unlessCorrupt } from '../sealed-value.ts'
 import {
   firstKey,
   type JournalPut,
@@ -302,12 +303,7 @@ function endsBefore(lmdb: LmdbEnvironment, key: Uint8Array): boolean {
   })
 }
 
+/** The intact part of a damaged file must stay readable. */
 function falseIfCorrupt(read: () => boolean): boolean {
-  try {
-    return read()
-  } catch (error) {
-    // The intact part of a damaged file must stay readable.
-    if (error instanceof StorageError && error.code === 'corrupt') return false
-    throw error
-  }
+  return unlessCorrupt(read) ?? false
 }

@@ -3,6 +3,7 @@
 
 import { closeSync, fstatSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { unlessThrown } from '@klamm/base'
 import type { CopyResult } from '@klamm/base/env'
 import { elapsedMs } from '@klamm/base/real-time'
 import { Damage } from './damage.ts'
@@ -109,12 +110,7 @@ export class ReadableFile implements Disposable {
 }
 
 export function unlessDamaged<T>(read: () => T): T | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (error instanceof Damage) return undefined
-    throw error
-  }
+  return unlessThrown(Damage, read)
 }
 
 function isEio(error: unknown): boolean {

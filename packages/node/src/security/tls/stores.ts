@@ -3,6 +3,7 @@
 // the `ca` option are trusted (Node's `pfx` option would also trust the CAs in a key store).
 
 import { type KeyObject, X509Certificate } from 'node:crypto'
+import { unlessThrown } from '@klamm/base'
 import { ConfigError, messageOf } from '@klamm/base/env'
 import { decodeText, readUserFile } from '@klamm/base/node'
 import { readJks } from './jks.ts'
@@ -97,12 +98,7 @@ export function storeTypeWarnings(config: SslConfig): string[] {
 
 /** Undefined for a file that cannot be read; loading the store reports the reason. */
 function formatOfFile(path: string): string | undefined {
-  try {
-    return formatOf(readUserFile(path, maxStoreBytes))
-  } catch (error) {
-    if (error instanceof ConfigError) return undefined
-    throw error
-  }
+  return unlessThrown(ConfigError, () => formatOf(readUserFile(path, maxStoreBytes)))
 }
 
 function either(
