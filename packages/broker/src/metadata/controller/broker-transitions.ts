@@ -2,6 +2,7 @@
 
 import type { PartitionImage } from '../image/partition.ts'
 import { noLeader, type PartitionChangeRecord } from '../records/records.ts'
+import { epochBumpRecord } from './alter-partition.ts'
 import { changePartition, type PartitionTarget } from './partition-change.ts'
 import { type ControllerState, ElectionConfigs } from './state.ts'
 
@@ -59,22 +60,11 @@ export function renewedLeaderships(
   for (const { id: topicId, partitions } of image.topics.values()) {
     for (const [partitionIndex, { leader }] of partitions.entries()) {
       if (leader !== brokerId) continue
-      records.push({ ...noChange, topicId, partitionIndex, leader })
+      records.push({ ...epochBumpRecord(topicId, partitionIndex), leader })
     }
   }
   return records
 }
-
-const noChange = {
-  kind: 'partitionChange',
-  isr: undefined,
-  replicas: undefined,
-  addingReplicas: undefined,
-  removingReplicas: undefined,
-  leaderRecoveryState: undefined,
-  elr: undefined,
-  lastKnownElr: undefined,
-} as const
 
 function isAffected(partition: PartitionImage, moves: BrokerTransitions): boolean {
   if (moves.joining !== undefined && partition.leader === noLeader) return true
