@@ -68,10 +68,9 @@ test('a log with long retention does not pin the segments that it wrote to', asy
 test('a step moves a limited number of small batches', async () => {
   const store = await open(new CrashEngine(), { segmentBytes: 1_000_000 })
   const [kept, passing] = [store.log('kept-0'), store.log('passing-0')]
-  fill(kept, 10 * stepRecords)
   for (let i = 0; i < 40; i++) {
     fill(passing, 1, 100_000)
-    if (i % 10 === 0) fill(store.log('other-0'), 1)
+    if (i % 10 === 0) fill(kept, 10 * stepRecords)
     await passing.whenDurable(passing.logEndOffset)
   }
   await passing.setLogStartOffset(passing.logEndOffset)
