@@ -387,7 +387,7 @@ test.for(['a new step', 'nothing'])(
           await write('main')
         }
         const [a, b] = ++runs === 1 ? [0, 600_000] : [2_000, 0]
-        await Promise.all([branch('a', a), branch('b', b), main()])
+        await Promise.all([main(), branch('a', a), branch('b', b)])
       })
       expect((await textOf(queue, job.id)).split(' ').sort()).toEqual(['a', 'b', 'main'])
     })(),
@@ -470,6 +470,23 @@ test.for(['log', 'updateProgress'] as const)(
       const { log = [] } = (await queue.getJob(job.id)) ?? {}
       expect(log.map(({ text }) => text)).toEqual(report === 'log' ? ['first'] : [])
     })(),
+)
+
+test(
+  'a status that returns to its first value is not replaced by its changed form',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    let runs = 0
+    queue.worker(async ({ write }, { step }) => {
+      await write(++runs === 1 ? 'idle' : 'busy')
+      await Promise.all([step.sleep('a', 60_000), step.sleep('b', 60_000)])
+      await write('woke')
+      await clock.sleep(100)
+      await write('idle')
+    })
+    expect(await textOf(queue, job.id)).toBe('idle woke idle')
+  }),
 )
 
 test(

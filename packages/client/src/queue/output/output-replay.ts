@@ -81,7 +81,7 @@ export class OutputReplay {
   #held: Written[] = []
   /** The turns among them that have led to a step which no earlier run has called there. */
   readonly #newTurns = new Set<number | undefined>()
-  /** The calls that were taken for changed since the last step. An expected one may still come. */
+  /** The concurrent calls taken for changed since the last step. An expected one may still come. */
   #replacing: Written[] = []
   /** The calls of one turn beside a step, from the first that may repeat an expected one. */
   readonly #unsure: Written[] = []
@@ -158,7 +158,7 @@ export class OutputReplay {
     const marked = this.#takeNew()
     const changed = this.#held.splice(0, this.#left)
     this.#left -= changed.length
-    for (const call of changed) this.#replacing.push(call)
+    for (const call of changed) if (call.place.isConcurrent) this.#replacing.push(call)
     return [...marked, ...this.#held.splice(0)]
   }
 
