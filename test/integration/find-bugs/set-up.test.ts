@@ -111,7 +111,7 @@ test.concurrent('a fixed port that is in use is refused', async () => {
 })
 
 test.concurrent('a slow poll is learned, and a result that comes late is no bug', async () => {
-  const env = { POLL_MS: '1000', LATE_MS: '3500' }
+  const env = { POLL_MS: '1000', LATE_MS: '12000' }
   const { message } = await search({ env, only: failedPut, lateResultMs: 0 })
   expect(message).toMatch(/^inconclusive: .*came late. Raise lateResultMs/)
   expect(message).not.toContain('/outbox')

@@ -12,10 +12,20 @@ const store = `http://${STORE_HOST}:${STORE_PORT}`
 if (STARTED_FILE && existsSync(STARTED_FILE)) await setTimeout(Number(RESTART_MS))
 if (STARTED_FILE) writeFileSync(STARTED_FILE, '')
 
-/** It gives up after an error, unless LATE_MS is set. No fault of a later run may hit the retry. */
-async function save(id: string, path = 'orders'): Promise<void> {
-  const { ok } = await fetch(`${store}/${path}/${id}`, { method: 'PUT' })
-  if (!ok && LATE_MS) void setTimeout(Number(LATE_MS)).then(() => save(id, 'retries'))
+const failed: string[] = []
+
+/** It gives up after an error. With LATE_MS, it retries after that time or at the next order. */
+async function save(id: string): Promise<void> {
+  await retry()
+  const { ok } = await fetch(`${store}/orders/${id}`, { method: 'PUT' })
+  if (ok || !LATE_MS) return
+  failed.push(id)
+  void setTimeout(Number(LATE_MS)).then(() => failed.includes(id) && retry())
+}
+
+/** It has its own path, so that no fault of a later run hits it. */
+async function retry(): Promise<void> {
+  for (const id of failed.splice(0)) await fetch(`${store}/retries/${id}`, { method: 'PUT' })
 }
 
 if (process.env.OLD_REQUEST) {
