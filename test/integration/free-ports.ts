@@ -2,10 +2,15 @@
 
 import { createServer, type Server } from 'node:net'
 
-// Each test worker has a range of its own, so no parallel test takes a port between the check and
-// its use. All ranges lie below 32768, where Linux starts to allocate ephemeral ports.
+// Each test worker, and each lane of the long tier, has a range of its own, so no parallel test
+// takes a port between the check and its use. All ranges lie below 32768, where Linux starts to
+// allocate ephemeral ports.
 const rangeSize = 1_000
-const rangeStart = 11_000 + (Number(process.env.VITEST_POOL_ID ?? 0) % 20) * rangeSize
+const { VITEST_POOL_ID, LONG_TIER_LANE } = process.env
+const range = VITEST_POOL_ID
+  ? Number(VITEST_POOL_ID) % 20
+  : 19 - (Number(LONG_TIER_LANE ?? 19) % 20)
+const rangeStart = 11_000 + range * rangeSize
 
 let offset = Math.floor(Math.random() * rangeSize)
 

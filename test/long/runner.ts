@@ -58,8 +58,11 @@ export async function runParts(parts: readonly Part[], options: RunOptions): Pro
   const results: Result[] = []
   for (const part of parts) if (part.runsAlone) results.push(await runPart(part, options))
   const waiting = parts.filter(({ runsAlone }) => !runsAlone).values()
-  const work = async (): Promise<void> => {
-    for (const part of waiting) results.push(await runPart(part, options))
+  const work = async (_: unknown, lane: number): Promise<void> => {
+    for (const part of waiting) {
+      const env = { ...part.env, LONG_TIER_LANE: `${lane}` }
+      results.push(await runPart({ ...part, env }, options))
+    }
   }
   await Promise.all(Array.from({ length: options.jobs }, work))
   for (const { failures = [] } of results) for (const line of failures) options.print(line)

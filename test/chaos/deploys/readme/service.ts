@@ -4,7 +4,7 @@
 import type { ChildProcess } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { closeSync, openSync } from 'node:fs'
+import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { present } from '@klamm/base'
 import { spawn } from '@klamm/base/fixture'
@@ -56,14 +56,18 @@ export class Service implements AsyncDisposable {
     const dataDirectory = join(directory, `data-${machine}`)
     const env = this.#variables(machine, role === 'api' || workersHaveDisks ? dataDirectory : '')
     const [command = '', ...args] = [...project.command, role, name]
-    const log = openSync(join(directory, `${name}.log`), 'a')
+    const logPath = join(directory, `${name}.log`)
+    const log = openSync(logPath, 'a')
     const cwd = project.directory
     const child = spawn(command, args, { cwd, env, stdio: ['ignore', log, log], detached: true })
     closeSync(log)
     this.#children.push(child)
     const instance: Instance = { role, machine, name, dataDirectory, child, requests: new Set() }
     await eventually(async () => {
-      if (child.exitCode !== null) throw new Error(`${name} exited with ${child.exitCode}`)
+      if (child.exitCode !== null) {
+        const end = readFileSync(logPath, 'utf8').slice(-2_000)
+        throw new Error(`${name} exited with ${child.exitCode}. Its log ends:\n${end}`)
+      }
       return (await this.get(instance, 'ready')) || undefined
     }, `${name} is ready`)
     this.serving.add(instance)
