@@ -20,7 +20,7 @@ async function save(id: string): Promise<void> {
   const { ok } = await fetch(`${store}/orders/${id}`, { method: 'PUT' })
   if (ok || !LATE_MS) return
   failed.push(id)
-  void setTimeout(Number(LATE_MS)).then(() => failed.includes(id) && retry())
+  void setTimeout(Number(LATE_MS)).then(() => (failed.includes(id) ? retry() : undefined))
 }
 
 /** It has its own path, so that no fault of a later run hits it. */
