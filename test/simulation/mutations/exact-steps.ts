@@ -129,7 +129,7 @@ export const exactStepMutations: readonly Mutation[] = [
     'pairs-new-output',
     'EXACT-5',
     "a replay takes a branch's new value for the changed form of a late one",
-    () => method(OutputReplay.prototype, 'markAsNew', () => () => {}),
+    () => method(OutputReplay.prototype, 'endNewTurn', () => OutputReplay.prototype.endTurn),
     'output in parallel branches',
   ),
   bug(

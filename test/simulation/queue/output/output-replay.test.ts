@@ -546,3 +546,23 @@ test(
     expect(await textOf(queue, job.id)).toBe('second')
   }),
 )
+
+test(
+  'a value that a replay leaves out does not swallow an equal one that leads to a new step',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    let runs = 0
+    queue.worker(async ({ write }, { step }) => {
+      if (++runs === 1) await write('connecting')
+      await step.sleep('pause', 60_000)
+      const branch = async (): Promise<void> => {
+        await clock.sleep(100)
+        void write('connecting')
+        await step.run('send', () => {})
+      }
+      await Promise.all([step.run('slow', () => clock.sleep(1_000)), branch()])
+    })
+    expect(await textOf(queue, job.id)).toBe('connecting connecting')
+  }),
+)

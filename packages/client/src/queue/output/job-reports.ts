@@ -140,9 +140,8 @@ export class JobReports {
     const isNew = !isStored && !this.#replay.next.has(hash)
     if (isNew) this.#next.push(hash)
     if (turn === undefined) return
-    this.#send(replay => replay.endTurn(turn))
-    if (isNew && this.#replay.hasAllNext)
-      for (const replay of [this.#replay.output, this.#replay.log]) replay.markAsNew(turn)
+    const isSurelyNew = isNew && this.#replay.hasAllNext
+    this.#send(replay => (isSurelyNew ? replay.endNewTurn(turn) : replay.endTurn(turn)))
     for (const call of [...this.#values, ...this.#lines])
       if (call.place.turn === turn) call.place = { ...call.place, isBeside: false }
   }

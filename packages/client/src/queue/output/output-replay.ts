@@ -121,8 +121,10 @@ export class OutputReplay {
     })
   }
 
-  markAsNew(turn: number): void {
+  /** Like `endTurn`, for a turn that has led to a new step. */
+  endNewTurn(turn: number): Written[] {
     if (this.#held.length > 0) this.#newTurns.add(turn)
+    return this.endTurn()
   }
 
   /** Returns the calls to store before a step or a wait. */
