@@ -105,7 +105,10 @@ test('a data directory in one package gets a warning', () => {
 test('a data directory that a build deletes is refused', async () => {
   const app = temporaryDirectory()
   writeFileSync(join(app, 'package.json'), '{}')
+  mkdirSync(join(app, '.nuxt'))
+  symlinkSync('.nuxt', join(app, 'link'))
   for (const [given, cwd, problem] of [
+    ['link/data', app, 'inside .nuxt'],
     ['./data', '/app/.next/standalone', 'inside .next'],
     ['node_modules/.cache/jobs', '/app', 'inside node_modules'],
     ['data', '/usr/lib/node_modules/app', 'inside node_modules'],

@@ -1,6 +1,6 @@
 // Recognizes data directories that lose their jobs, or that split a workspace's jobs by accident.
 
-import { existsSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
 import { workspaceRoot } from './development-directory.ts'
@@ -21,14 +21,17 @@ export function checkLasting(given: string, cwd: string): void {
     throw new ConfigError(
       `the data directory ${given} is ${path}, because ~ is not expanded: ${remedy}`,
     )
-  for (let folder = path; folder !== dirname(folder); folder = dirname(folder)) {
-    if (!isOutput(folder, cwd)) continue
-    throw new ConfigError(
-      `the data directory ${path} is inside ${basename(folder)}, so the next build or install ` +
-        `would delete all jobs: ${remedy}`,
-    )
-  }
+  const real = realpathSync(upFrom(path).find(existsSync) ?? sep)
+  const output = [path, real].flatMap(upFrom).find(folder => isOutput(folder, cwd))
+  if (output === undefined) return
+  throw new ConfigError(
+    `the data directory ${path} is inside ${basename(output)}, so the next build or install ` +
+      `would delete all jobs: ${remedy}`,
+  )
 }
+
+const upFrom = (path: string): string[] =>
+  path === dirname(path) ? [] : [path, ...upFrom(dirname(path))]
 
 function isOutput(folder: string, cwd: string): boolean {
   const [name, parent] = [basename(folder), dirname(folder)]

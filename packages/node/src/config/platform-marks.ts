@@ -31,6 +31,8 @@ const oneOffs = {
   CLOUD_RUN_JOB: /^./,
 }
 
+export const markVariables: readonly string[] = Object.keys({ ...previews, ...oneOffs })
+
 export function platformMarks(env: Variables): PlatformMarks {
   // CI systems have a variable of the same name.
   const isInCi = env.CI !== undefined && env.RENDER === undefined

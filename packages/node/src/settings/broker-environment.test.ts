@@ -202,6 +202,7 @@ test.each([
   ['\uFEFFKLAMM_BROKER_BACKUP', 'KLAMM_BROKER_BACKUP is not set'],
   ['\uFEFF# the backup\nKLAMM_BROKER_BACKUP', 'KLAMM_BROKER_BACKUP is not set'],
   ['\uFEFFexport NODE_ENV', 'NODE_ENV is not set'],
+  ['\uFEFFIS_PULL_REQUEST', 'IS_PULL_REQUEST is not set'],
   ['\uFFFD\uFFFDK', 'in UTF-16'],
 ])('the name %j from an environment file with a byte order mark is refused', (name, problem) => {
   expect(() => settingsOf({ [name]: 'a' })).toThrow(new RegExp(`${problem}.*byte order mark`))

@@ -9,7 +9,7 @@ import { ConfigError } from '@klamm/base/env'
 import { readTextFile } from '@klamm/base/node'
 import { excerpt, staticConfigNames, withoutListenerPrefix } from '@klamm/broker/config'
 import { checkedConfig, unknownName } from '../config/config-names.ts'
-import { type PlatformMarks, platformMarks } from '../config/platform-marks.ts'
+import { markVariables, type PlatformMarks, platformMarks } from '../config/platform-marks.ts'
 import { parseYamlDocument } from '../config/yaml/document.ts'
 import { type JsonSchema, memberSchema, typedText } from '../config/yaml/schema-types.ts'
 import { valuesOf } from '../config/yaml/values.ts'
@@ -97,8 +97,9 @@ function checkEncoding(variables: Variables): void {
   for (const name of Object.keys(variables)) {
     if (/^\uFFFD{2}.?$/.test(name))
       throw new ConfigError(`an environment file in UTF-16 has set no variable: ${remedy}`)
-    const meant = /^\uFEFF(?:.*\s)?(KLAMM_\w+|AWS_\w+|NODE_ENV)$/s.exec(name)?.[1]
+    const meant = /^\uFEFF(?:.*\s)?(\w+)$/s.exec(name)?.[1]
     if (meant === undefined || variables[meant] !== undefined) continue
+    if (!/^(KLAMM_|AWS_|NODE_ENV$)/.test(meant) && !markVariables.includes(meant)) continue
     throw new ConfigError(
       `${excerpt(meant)} is not set, because its environment file begins with a byte order mark: ${remedy}`,
     )
