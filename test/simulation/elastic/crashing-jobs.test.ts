@@ -11,6 +11,7 @@ const plain = {
   bystanders: 0,
   isOrdered: false,
   losesAddress: false,
+  exits: false,
 }
 const unreplaced = { ...plain, replaceAfterMs: 3_600_000 }
 
@@ -20,6 +21,8 @@ test.each([
   ['in containers that keep their disks', { losesAddress: true, keepsDisks: true }],
   ['and its address after it has thrown', { losesAddress: true, throwsFirst: true }],
   ['after its handler has thrown', { throwsFirst: true }],
+  ['by an exit', { exits: true }],
+  ['by an exit after its handler has thrown', { exits: true, throwsFirst: true }],
   ['on a lone instance', { instances: 1, keepsDisks: true, replaceAfterMs: 1_000 }],
 ])('a job that kills its process %s ends as a dead letter', async (_, given) => {
   expect(await simulateCrashingJob(1, { ...plain, ...given })).toBeUndefined()
@@ -28,7 +31,7 @@ test.each([
 test.each([32086657098080, 94950099817456])(
   'a job that throws and then kills its process is the only dead letter (seed %i)',
   async seed => {
-    expect(await simulateCrashingJob(seed)).toBeUndefined()
+    expect(await simulateCrashingJob(seed, { exits: false })).toBeUndefined()
   },
 )
 
@@ -65,15 +68,23 @@ test.each([
   await service.until('the job runs again', () => service.kills === 2, 45_000)
 })
 
-test('a job that has failed on an instance is not held when that is stopped', async () => {
-  const service = new CrashingService(5, unreplaced)
-  const queue = await service.form()
-  await service.wait(queue.add('flaky', 0, { backoff: { type: 'fixed', delay: 10_000 } }))
-  await service.until('it fails', () => service.failedSlot !== undefined)
-  await service.sleep(500)
-  await service.wait(service.fleet.stop(service.failedSlot!, 5_000))
-  await service.sleep(15_000)
-  expect(service.completed).toEqual(['flaky'])
+test.each([
+  ['before', 0],
+  ['after', 12_000],
+])('a failed job runs if its worker closes %s its retry is due', async (_, drainMs) => {
+  for (const seed of [5, 6, 7]) {
+    const service = new CrashingService(seed, unreplaced)
+    const queue = await service.form()
+    await service.wait(queue.add('flaky', 0, { backoff: { type: 'fixed', delay: 10_000 } }))
+    await service.until('it fails', () => service.failedSlot !== undefined)
+    const slot = service.failedSlot!
+    if (drainMs > 0) service.fleet.instances.get(slot)!.process!.broker!.announceStop('alone')
+    await service.sleep(500 + drainMs)
+    await service.wait(service.workers.get(slot)!.close())
+    await service.wait(service.fleet.stop(slot, 5_000))
+    await service.sleep(15_000)
+    expect(service.completed).toEqual(['flaky'])
+  }
 })
 
 test('the later jobs of a scheduler do not kill a second instance', async () => {

@@ -4,6 +4,7 @@
 import { addressText, type Env } from '@klamm/base/env'
 import { type Job, type JobContext, Kafka, type Queue } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
+import { exitLimitsMs } from '../../../packages/cluster/src/launch/exit-stop.ts'
 import { ClusterNetwork } from '../../../packages/node/src/join/cluster-network.ts'
 import { demand } from '../violation.ts'
 import { Fleet, type Instance, peerPort } from './fleet.ts'
@@ -22,6 +23,8 @@ export interface Crashes {
   readonly isOrdered: boolean
   /** Whether an instance's address vanishes when its process has ended, as a container's does. */
   readonly losesAddress?: boolean
+  /** Whether the process exits, as after an uncaught error: its broker first stops gracefully. */
+  readonly exits?: boolean
   readonly config?: Readonly<Record<string, string>>
 }
 
@@ -47,7 +50,8 @@ export class CrashingService {
   readonly longRuns: LongRun[] = []
   /** Where the first attempt of a job that is named `flaky` has failed. */
   failedSlot: number | undefined
-  readonly workers: { concurrency: number }[] = []
+  /** By slot: the latest worker. */
+  readonly workers = new Map<number, { concurrency: number; close(): Promise<void> }>()
   readonly #withWorker = new WeakSet<Env>()
 
   constructor(seed: number, given: Partial<Crashes> = {}) {
@@ -62,6 +66,7 @@ export class CrashingService {
       bystanders: random.pick([0, 5, 250]),
       isOrdered: random.chance(0.3),
       losesAddress: random.chance(0.3),
+      exits: random.chance(0.4),
       ...given,
     }
     const size = { slots: [1, 2, 3, 4, 5], expect: Math.min(instances, 3), dataBrokers: 3 }
@@ -144,6 +149,8 @@ export class CrashingService {
       { id, name, attemptsMade }: Job<unknown>,
       { signal }: JobContext,
     ): Promise<void> => {
+      // An exit blocks the application's thread.
+      if (this.crashes.exits && instance.process?.isStopping) await new Promise(() => {})
       if (name === 'long') {
         const long: LongRun = { id, slot: instance.slot, startMs: scheduler.nowMs, attemptsMade }
         this.longRuns.push(long)
@@ -158,7 +165,7 @@ export class CrashingService {
       // A job that was interrupted twice runs alone, so hundreds of them would take long.
       if (name === 'slow' && attemptsMade < 2) await env.clock.sleep(3_000, never)
       if (name !== 'killer') return void this.completed.push(name)
-      env.clock.setTimer(200, () => this.world.scheduler.after(0, () => this.#kill(instance)))
+      env.clock.setTimer(200, () => this.world.scheduler.after(0, () => void this.#kill(instance)))
       if (!throwsFirst) await env.clock.sleep(1_000, never)
       throw new Error('the first of two promises was rejected')
     }
@@ -167,17 +174,20 @@ export class CrashingService {
       isCutOff = now
     })
     this.#open(env, broker.quorum.status.id.nodeId, () => isCutOff).then(
-      queue =>
-        this.workers.push(queue.worker(run, { concurrency: bystanders + 2 }).on('error', () => {})),
+      queue => {
+        const worker = queue.worker(run, { concurrency: bystanders + 2 }).on('error', () => {})
+        this.workers.set(instance.slot, worker)
+      },
       () => this.#withWorker.delete(env),
     )
   }
 
-  #kill({ slot, process }: Instance): void {
-    if (process === undefined) return
+  async #kill({ slot, process }: Instance): Promise<void> {
+    if (process === undefined || process.isStopping) return
     const { fleet, crashes } = this
     const voters = process.broker?.quorum.status.configuration.voters ?? []
     this.kills += 1
+    if (crashes.exits) await fleet.stop(slot, exitLimitsMs.handOver)
     if (crashes.keepsDisks) fleet.crash(slot, 'process')
     else fleet.remove(slot, 'process')
     // Its sockets are closed by now, but no connection to it is refused.
@@ -226,7 +236,7 @@ async function run(service: CrashingService): Promise<void> {
 /** Each instance that the job kills is back after 1 s. The job must not wait out its lock. */
 export async function simulateRestarts(seed: number, instances: number): Promise<void> {
   const crashes = { keepsDisks: true, replaceAfterMs: 1_000, throwsFirst: false, bystanders: 0 }
-  const service = new CrashingService(seed, { ...crashes, instances })
+  const service = new CrashingService(seed, { ...crashes, instances, exits: false })
   await service.start()
   for (const kills of [1, 2, 3])
     await service.until(`run ${kills} of the job`, () => service.kills >= kills, 15_000)

@@ -43,7 +43,7 @@ export async function simulateLostMachine(
   await service.until('all slots are taken', () => longRuns.length === ids.length)
   await service.sleep(random.below(12_000))
   // The other instances need free slots.
-  for (const worker of service.workers) worker.concurrency = 4
+  for (const worker of service.workers.values()) worker.concurrency = 4
   const lostMs = world.scheduler.nowMs
   const { name } = fleet.node(slot)
   if (loss.how === 'frozen') fleet.node(slot).freeze(40_000)

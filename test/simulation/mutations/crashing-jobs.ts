@@ -17,7 +17,8 @@ import { Violation } from '../violation.ts'
 import { getter, type Mutation, method, violationOf } from './mutation.ts'
 
 async function hunt(seed: number, given?: Partial<Crashes>): Promise<Error | undefined> {
-  const failure = await simulateCrashingJob(seed, { instances: 3, bystanders: 0, ...given })
+  const usual = { instances: 3, bystanders: 0, exits: false }
+  const failure = await simulateCrashingJob(seed, { ...usual, ...given })
   return failure instanceof Violation && failure.invariant === 'JOB-30' ? failure : undefined
 }
 
@@ -60,6 +61,19 @@ export const crashingJobMutations: readonly Mutation[] = [
     what: 'the same for a container that comes back with its disk',
     hunt: seed => hunt(seed, { losesAddress: true, keepsDisks: true, replaceAfterMs: 45_000 }),
     apply: seesNoClose,
+  },
+  {
+    name: 'job-exit-passes-for-a-close',
+    what: 'a process that exits just after a job has thrown counts as one that has closed its worker',
+    hunt: seed => hunt(seed, { exits: true, throwsFirst: true, replaceAfterMs: 45_000 }),
+    apply: () =>
+      method(Rows.prototype, 'read', original => {
+        return function <T>(this: Rows, key: string) {
+          const row = original.call(this, key) as T
+          const closed = [1, 2, 3].map(id => [id, Number.MAX_SAFE_INTEGER])
+          return key === kinds.meta && row ? { ...row, closed } : row
+        }
+      }),
   },
   {
     name: 'job-waits-for-a-lost-machine',

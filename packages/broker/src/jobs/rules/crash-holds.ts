@@ -16,6 +16,7 @@ import {
   versionOf,
 } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
+import { saveMeta } from '../state/meta.ts'
 import { releaseJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
@@ -30,6 +31,8 @@ const maxRead = 200
 /** An instance that ends within this many ms of a failed attempt may have been killed by it. */
 const afterFailureMs = 30_000
 const maxClosed = 32
+/** Longer than the autopilot waits for an absent broker by default. */
+const closedForMs = 600_000
 /** A job whose instances fall silent more often in a row may be the cause, as of a crash. */
 const maxSilences = 2
 
@@ -65,9 +68,22 @@ export function suspicionOf({ workers }: Store, { suspicion, extras }: Job): num
 }
 
 /** Call when a worker leaves. Its instance has survived all that has failed there. */
-export function noteClosed({ workers, nowMs }: Store, { instance }: Worker): void {
-  if (instance !== undefined)
-    workers.closed = [...workers.closed.slice(1 - maxClosed), [instance, nowMs]]
+export function noteClosed(store: Store, { instance }: Worker): void {
+  const { meta, nowMs } = store
+  if (instance === undefined || nowMs - (meta.lastError?.at ?? 0) >= afterFailureMs) return
+  const others = meta.closed?.filter(([id]) => id !== instance) ?? []
+  meta.closed = [...others.slice(1 - maxClosed), [instance, nowMs]]
+  saveMeta(store)
+  // Its broker may have begun to stop earlier, as it also does after an uncaught error.
+  for (const [key] of store.rows.under(kinds.held, maxRead)) {
+    const job = listedJob(store, numberAt(key))
+    if (job.suspicion === 0 && job.extras?.failedOn?.[0] === instance) releaseJob(store, job)
+  }
+}
+
+/** Keeps the meta row small. The next commit stores that. */
+export function forgetClosed({ meta, nowMs }: Store): void {
+  if (nowMs - (meta.closed?.at(-1)?.[1] ?? nowMs) > closedForMs) meta.closed = undefined
 }
 
 /** The jobs of a scheduler are all alike, so each is held if the one before it would be. */
@@ -179,15 +195,13 @@ function returnedInstance(instances: Instances, job: Job, worker: Worker): numbe
 }
 
 /** A handler that has thrown may have left a promise behind, which then ended its process. */
-function hasEndedAfterFailure(store: Store, instances: Instances, job: Job): boolean {
-  const { serving, stopped, away } = instances
+function hasEndedAfterFailure(store: Store, { serving, away }: Instances, job: Job): boolean {
   const [id, failedMs = 0] = job.extras?.failedOn ?? []
-  // Only the leader of that time knows of a closed worker, and it may be the stopped broker.
-  if (id === undefined || stopped.includes(id) || store.silent().includes(id)) return false
+  if (id === undefined || store.silent().includes(id)) return false
   // A broker whose address has vanished with its process is fenced only when its session ends.
   const worker = store.workers.byId.get(job.extras?.failedIn ?? '')
   if (serving.includes(id) && !(worker && mayHaveDied(worker))) return false
-  if (store.workers.closed.some(([each, atMs]) => each === id && atMs >= failedMs)) return false
+  if (store.meta.closed?.some(([each, atMs]) => each === id && atMs >= failedMs)) return false
   const endedMs = away.find(({ brokerId }) => brokerId === id)?.sinceMs ?? store.nowMs
   return endedMs - failedMs < afterFailureMs
 }

@@ -17,6 +17,7 @@ import { hasTime, type Store } from '../state/store.ts'
 import { dueAt, hasTimer, setTimer, takeTimer } from '../state/timers.ts'
 import { after, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
+import { forgetClosed } from './crash-holds.ts'
 import { lookForDeadlock } from './deadlocks.ts'
 import { checkSuccessor } from './debouncing.ts'
 import { retryHold } from './declining.ts'
@@ -52,6 +53,7 @@ export function upkeep(store: Store): boolean {
   if (isDue) runDue(store)
   if (store.pendingJumpMs > 0) dueAt(store, nowMs + jumpCheckMs)
   startStatistics(store)
+  forgetClosed(store)
   const hasMissedDeaths = addMissedFailureJobs(store)
   trim(store, isDue)
   if (meta.sweeps.groups !== undefined) sweepGroups(store, meta.sweeps.groups)

@@ -18,14 +18,11 @@ export function instancesOf(
   const count = cluster.brokers.size
   if (leader === undefined || holdMs === 0 || count < 2) return undefined
   const { stopping = [], away = [] } = storedAutopilot(image).roles ?? {}
-  const ids = [...cluster.brokers.keys()]
-  const stopped = ids.filter(
-    id => stopping.includes(id) || cluster.broker(id)?.inControlledShutdown,
+  const serving = [...cluster.brokers.keys()].filter(
+    id => cluster.isActive(id) && !stopping.includes(id),
   )
-  const serving = ids.filter(id => cluster.isActive(id) && !stopped.includes(id))
   const { isr, replicas } = leader.partition
   // A store that needs all its replicas would otherwise have no instance to run the job on.
   const minIsr = Math.max(1, Math.min(leader.effectiveMinIsr, replicas.length - 1))
-  const demoted = demotedBrokers(image)
-  return { holdMs, count, serving, stopped, demoted, away, voters, isr, minIsr }
+  return { holdMs, count, serving, demoted: demotedBrokers(image), away, voters, isr, minIsr }
 }

@@ -8,8 +8,6 @@ export interface Instances {
   readonly count: number
   /** The brokers that serve, and have not announced a stop. */
   readonly serving: readonly number[]
-  /** The brokers that stop or have stopped in an orderly way, which no crash does. */
-  readonly stopped: readonly number[]
   /** The brokers that are too slow to stand in for one that is lost. */
   readonly demoted: readonly number[]
   /** With the autopilot: since when each absent broker has been away, on the wall clock. */

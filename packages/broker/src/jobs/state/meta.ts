@@ -101,6 +101,10 @@ export interface Meta {
   /** By `Worker.hash`: the wall time at which the lease ends of a worker that is not connected. */
   unheard?: Readonly<Record<number, number>> | undefined
 
+  // Owner: rules/crash-holds.ts
+  /** The last instances on which a worker has closed properly after a failure, oldest first. */
+  closed?: readonly (readonly [brokerId: number, atMs: number])[] | undefined
+
   // Owner: rules/effects.ts
   /** Set once a job has enqueued another. From then on, a full outbox keeps jobs from starting. */
   hasEnqueued?: boolean | undefined

@@ -97,8 +97,6 @@ export class Workers {
   readonly reportedAt = new Map<number, number>()
   /** The numbers of the active jobs that wait for disk space to enqueue or invoke others. */
   readonly needSpace = new Set<number>()
-  /** The last instances on which a worker has closed properly, with the wall time. */
-  closed: readonly (readonly [brokerId: number, atMs: number])[] = []
   /** The numbers of the stalled jobs of BullMQ that the last claim had to pass over. */
   readonly heldStalled: number[] = []
   readonly #byJob = new TransientMap<number, Worker>()

@@ -73,7 +73,7 @@ export class RulesScript {
     else if (command.name === 'load') this.#storeOf(command).load(command.string('rows'))
     else if (command.name === 'instances') {
       const all = { count: 3, serving: [1, 2, 3], voters: [1, 2, 3], isr: [1, 2, 3], minIsr: 2 }
-      const healthy: Instances = { ...all, holdMs: 600_000, stopped: [], demoted: [], away: [] }
+      const healthy: Instances = { ...all, holdMs: 600_000, demoted: [], away: [] }
       cluster.silent = command.list('silent', []).map(Number)
       cluster.instances = { ...healthy, ...fieldsOf(command) }
     } else if (command.name === 'failover') {
