@@ -166,13 +166,19 @@ test('cluster commands report state, and the exit code of cluster health reflect
   expect(await reasonsBy('another')).not.toContain('its disk failed')
   await cluster.restart(3)
   expect((await klamm('cluster', 'health', '--wait')).code).toBe(0)
+  const queue = await cluster.client().queue('failing', { attempts: 1 })
+  const worker = queue.worker(() => Promise.reject(new Error('no')))
+  await expect((await queue.add('job', 0)).waitUntilFinished()).rejects.toThrow('no')
+  await worker.close()
   const reserve = 'log.dir.min.free.bytes'
   await klamm('config', 'set', 'broker', '', `${reserve}=${2 ** 60}`)
   await eventually(async () => {
     const { out } = await klamm('cluster', 'health')
     return [1, 2, 3].every(id => out.includes(`the disk of broker ${id} is full`)) || undefined
   }, 'full disks')
+  expect((await klamm('cluster', 'health')).out).toContain('failing: it has 1 dead letter')
   await klamm('config', 'set', 'broker', '', `${reserve}=`)
+  await queue.delete()
   expect((await klamm('cluster', 'health', '--wait')).code).toBe(0)
 })
 

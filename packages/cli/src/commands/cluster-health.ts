@@ -117,7 +117,9 @@ export function healthCommand(): Command {
         const warnings = warningsOf(found)
         // Also while a broker is down, because that is when jobs are held after a crash.
         const isServing = reasons.every(({ severity }) => severity === 'degraded')
-        if (isServing && !wait) warnings.push(...(await queueWarnings(kafka)))
+        // They say what fills the disk.
+        const isFull = reasons.some(({ problem }) => problem === 'diskFull')
+        if ((isServing || isFull) && !wait) warnings.push(...(await queueWarnings(kafka)))
         printFields(globals, {
           status,
           reasons: messages,

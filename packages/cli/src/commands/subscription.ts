@@ -188,6 +188,6 @@ function remove(): Command {
     .connected(async ({ kafka }, { topic, name }: Named) => {
       await using core = kafka.core()
       await deleteSubscription(core, topic, name)
-      printStatus(`${topic}:${name} is deleted; the topic keeps itsevents`)
+      printStatus(`${topic}:${name} is deleted; the topic keeps its events`)
     })
 }
