@@ -67,6 +67,14 @@ test('a queue is refused for a second Redis database, in any process', async () 
   await on({ db: 0 }).queue('push').add('job', 0)
   await on({ host: 'a' }).queue('push').add('job', 0)
   await expect(on({ host: 'b' }).queue('push').add('job', 0)).rejects.toThrow('0 of a:6379')
+  const sentinels = [{ host: 's1', port: 26379 }, { host: 's2' }]
+  await on({ sentinels, name: 'a' }).queue('chat').add('job', 0)
+  await on({ sentinels: sentinels.toReversed(), name: 'a' }).queue('chat').add('job', 0)
+  for (const [connection, server] of [
+    [{ sentinels, name: 'b' }, 'b at s1:26379,s2:6379'],
+    [{ options: {}, startupNodes: ['redis://:secret@n:1'] }, 'cluster at n:1'],
+  ] as const)
+    await expect(on(connection).queue('chat').add('job', 0)).rejects.toThrow(`0 of ${server}.`)
   expect(Object.keys(await mail.getBackend().getQueueMeta()).join()).not.toContain('klamm')
 
   const backend = klammBackend(cluster.client())

@@ -5,7 +5,7 @@ import { invalid } from '../errors.ts'
 
 export interface RedisDatabase {
   readonly db: number
-  /** `host:port`, or the path of a socket. Two names of one server count as two servers. */
+  /** `host:port`, a socket's path, or a `groupOf`. Two names of one server count as two servers. */
   readonly server: string | undefined
   /** False for an empty `connection`, as in a program that has left Redis. */
   readonly isNamed: boolean
@@ -29,8 +29,19 @@ export function databaseOf(connection: unknown): RedisDatabase | undefined {
   const { host, port, path } = { ...given.socket, ...given }
   const name = `${url?.hostname || host || 'localhost'}`.replace('127.0.0.1', 'localhost')
   const hasServer = (url ?? host ?? port ?? path) !== undefined
-  const server = hasServer ? (path ?? `${name}:${(url ? url.port : port) || 6379}`) : undefined
-  return { db: Number(db) || 0, server, isNamed: hasServer || db !== undefined }
+  const single = hasServer ? (path ?? `${name}:${(url ? url.port : port) || 6379}`) : undefined
+  const nodes = given.sentinels ?? Reflect.get(connection, 'startupNodes')
+  const server = Array.isArray(nodes) ? groupOf(given.name ?? 'cluster', nodes) : single
+  return { db: Number(db) || 0, server, isNamed: (server ?? db) !== undefined }
+}
+
+/** A master with its Sentinels, or a Redis Cluster. A node may be a URL with a password. */
+function groupOf(name: string, nodes: readonly unknown[]): string {
+  const addresses = nodes.map(node => {
+    const { host = 'localhost', port = 6379 } = Object(node)
+    return typeof node === 'object' ? `${host}:${port}` : `${node}`.replace(/.*@|\?.*/g, '')
+  })
+  return `${name} at ${addresses.sort().join()}`
 }
 
 /** Throws unless both may be the same database. */
@@ -44,7 +55,7 @@ export function checkSameDatabase(queue: string, first: RedisDatabase, next: Red
     `the BullMQ queue ${queue} belongs to Redis ${used}, but this connection names ${wanted}. ` +
       'Klamm has no databases, so both would share their jobs. If they are different queues, ' +
       'give each its own option prefix. If they are the same, or the server has a new address, ' +
-      'pass connection: {}, because Klamm does not connect to Redis',
+      'pass connection: {} everywhere, because Klamm does not connect to Redis',
   )
 }
 
