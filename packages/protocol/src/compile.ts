@@ -45,11 +45,7 @@ export function codecOf<F extends Fields>(
   version: number,
   flexible: boolean,
 ): Codec<Message<F>> {
-  let versions = compiled.get(fields)
-  if (versions === undefined) {
-    versions = []
-    compiled.set(fields, versions)
-  }
+  const versions = compiled.getOrInsertComputed(fields, () => [])
   // APIs can share their fields, and become flexible in different versions.
   const slot = 2 * version + Number(flexible)
   let codec = versions[slot]

@@ -49,12 +49,10 @@ const packedVoters = new WeakMap<VoterId, readonly unknown[]>()
 
 export const voter: Field<VoterId> = {
   pack: value => {
-    let packed = packedVoters.get(value)
-    if (packed === undefined) {
-      packed = [value.nodeId, uuidToBytes(value.directoryId)]
-      packedVoters.set(value, packed)
-    }
-    return packed
+    return packedVoters.getOrInsertComputed(value, () => [
+      value.nodeId,
+      uuidToBytes(value.directoryId),
+    ])
   },
   unpack: wire => {
     const [nodeId, id] = items(wire, 2)

@@ -196,12 +196,7 @@ export class SimDisk {
   }
 
   file(name: string): DiskFile {
-    let file = this.#files.get(name)
-    if (file === undefined) {
-      file = this.#newFile(name)
-      this.#files.set(name, file)
-    }
-    return file
+    return this.#files.getOrInsertComputed(name, () => this.#newFile(name))
   }
 
   remove(name: string): void {

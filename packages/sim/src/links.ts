@@ -175,12 +175,10 @@ export class Links {
    */
   link(from: string, to: string): Link {
     const key = `${from}>${to}`
-    let link = this.#links.get(key)
-    if (link === undefined) {
-      link = new Link(this.#scheduler, this.#random.fork(key), this.#defaults)
-      this.#links.set(key, link)
-    }
-    return link
+    return this.#links.getOrInsertComputed(
+      key,
+      () => new Link(this.#scheduler, this.#random.fork(key), this.#defaults),
+    )
   }
 
   /** Changes the options of all existing and future links. */

@@ -62,12 +62,10 @@ export class SimWorld {
 
   /** Returns the named machine, creating it on first use. It is down until started. */
   node(name: string): SimNode {
-    let node = this.#nodes.get(name)
-    if (node === undefined) {
-      node = new SimNode(this, name, this.random(`node/${name}`), this.#disk)
-      this.#nodes.set(name, node)
-    }
-    return node
+    return this.#nodes.getOrInsertComputed(
+      name,
+      () => new SimNode(this, name, this.random(`node/${name}`), this.#disk),
+    )
   }
 
   get nodes(): readonly SimNode[] {

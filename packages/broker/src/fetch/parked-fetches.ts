@@ -15,11 +15,7 @@ export class ParkedFetches {
    * and respond. Returns a function that unregisters the fetch.
    */
   park(replicaId: number, release: () => void): () => void {
-    let parked = this.#parked.get(replicaId)
-    if (parked === undefined) {
-      parked = new Set()
-      this.#parked.set(replicaId, parked)
-    }
+    const parked = this.#parked.getOrInsertComputed(replicaId, () => new Set())
     parked.add(release)
     return () => parked.delete(release)
   }

@@ -157,11 +157,7 @@ export class RequestMeter {
   finished(times: RequestTimes, remoteAddress: string): void {
     const { apiKey, receivedMs, begunMs, returnedMs, answeredMs } = times
     const sentMs = this.#options.clock.monotonicMs()
-    let sums = this.#sums.get(apiKey)
-    if (sums === undefined) {
-      sums = new Sums(sentMs)
-      this.#sums.set(apiKey, sums)
-    }
+    const sums = this.#sums.getOrInsertComputed(apiKey, () => new Sums(sentMs))
     sums.count += 1
     sums.requestBytes += times.requestBytes
     sums.queueMs += begunMs - receivedMs

@@ -62,12 +62,7 @@ export class TopicTraffics {
   readonly #byTopic = new Map<string, TopicTraffic>()
 
   of(topicId: string): TopicTraffic {
-    let traffic = this.#byTopic.get(topicId)
-    if (traffic === undefined) {
-      traffic = new TopicTraffic()
-      this.#byTopic.set(topicId, traffic)
-    }
-    return traffic
+    return this.#byTopic.getOrInsertComputed(topicId, () => new TopicTraffic())
   }
 
   /**

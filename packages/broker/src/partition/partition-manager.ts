@@ -330,11 +330,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       onChange: this.#onChange,
       onCorruption: this.#onCorruption,
     })
-    let byIndex = this.#partitions.get(topicId)
-    if (byIndex === undefined) {
-      byIndex = new Map()
-      this.#partitions.set(topicId, byIndex)
-    }
+    const byIndex = this.#partitions.getOrInsertComputed(topicId, () => new Map())
     byIndex.set(partitionIndex, partition)
     this.#all = undefined
     this.#options.onReplica?.(partition, true)

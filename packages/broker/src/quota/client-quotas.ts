@@ -114,11 +114,7 @@ export class ClientQuotas {
       maxThrottleMs: Math.min(this.#windowSeconds * 1_000, 2 ** 31 - 1),
     })
     const userKey = keyOf(user.name, user.alias)
-    let ofUser = this.#usages.get(userKey)
-    if (ofUser === undefined) {
-      ofUser = new Map()
-      this.#usages.set(userKey, ofUser)
-    }
+    const ofUser = this.#usages.getOrInsertComputed(userKey, () => new Map())
     ofUser.set(clientId, account)
     this.#usageCount += 1
     return account

@@ -151,11 +151,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
 
   #targetsOf({ config }: Partition): Targets {
     const queue = present(config.scheduleTarget, 'the schedule topic has no target topic')
-    let targets = this.#targets.get(queue)
-    if (targets === undefined) {
-      targets = targetsOf(queue, this.#options.image(), this.#options.layers())
-      this.#targets.set(queue, targets)
-    }
-    return targets
+    return this.#targets.getOrInsertComputed(queue, () =>
+      targetsOf(queue, this.#options.image(), this.#options.layers()),
+    )
   }
 }

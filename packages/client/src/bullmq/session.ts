@@ -76,12 +76,9 @@ export class Session {
 
   link(qualifiedName: string): Link {
     if (this.isClosed) throw closedConnection()
-    let link = this.#used.get(qualifiedName)
-    if (link === undefined) {
-      link = this.links.acquire(qualifiedName, this.#database)
-      this.#used.set(qualifiedName, link)
-    }
-    return link
+    return this.#used.getOrInsertComputed(qualifiedName, () =>
+      this.links.acquire(qualifiedName, this.#database),
+    )
   }
 
   /**

@@ -76,11 +76,7 @@ export function oncePerScrape<T>(
 ): (reports: readonly NodeReport[]) => T {
   const made = new WeakMap<readonly NodeReport[], { readonly value: T }>()
   return reports => {
-    let found = made.get(reports)
-    if (found === undefined) {
-      found = { value: make(reports) }
-      made.set(reports, found)
-    }
+    const found = made.getOrInsertComputed(reports, () => ({ value: make(reports) }))
     return found.value
   }
 }

@@ -271,11 +271,10 @@ export class FetchSession implements SessionActivity {
     this.onWake = undefined
     for (const partition of partitions) {
       const key = sessionKey(partition)
-      let cached = this.#partitions.get(key)
-      if (cached === undefined) {
-        cached = new CachedPartition(this, partition, this.#nextRank++)
-        this.#partitions.set(key, cached)
-      }
+      const cached = this.#partitions.getOrInsertComputed(
+        key,
+        () => new CachedPartition(this, partition, this.#nextRank++),
+      )
       cached.request = partition
       this.wake(cached, false)
     }

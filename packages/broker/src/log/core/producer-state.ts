@@ -255,12 +255,7 @@ export class ProducerStates {
   }
 
   #record(producerId: number): ProducerRecord {
-    let producer = this.#producers.get(producerId)
-    if (producer === undefined) {
-      producer = new ProducerRecord(producerId)
-      this.#producers.set(producerId, producer)
-    }
-    return producer
+    return this.#producers.getOrInsertComputed(producerId, () => new ProducerRecord(producerId))
   }
 
   #moveTo(baseOffset: number, endOffset: number): void {

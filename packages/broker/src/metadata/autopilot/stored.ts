@@ -84,12 +84,9 @@ const parsed = new WeakMap<object, StoredAutopilot>()
 
 export function storedAutopilot({ configs }: MetadataImage): StoredAutopilot {
   const values = configs.of('broker', autopilotResource)
-  let stored = parsed.get(values)
-  if (stored === undefined) {
-    stored = Object.fromEntries([...values].map(([name, text]) => [name, JSON.parse(text)]))
-    parsed.set(values, stored)
-  }
-  return stored
+  return parsed.getOrInsertComputed(values, () =>
+    Object.fromEntries([...values].map(([name, text]) => [name, JSON.parse(text)])),
+  )
 }
 
 /** The records for those of `changes` that differ from what is stored. Undefined deletes. */

@@ -107,11 +107,7 @@ export class AclsDelta {
 
   replay({ kind, ...acl }: AclRecord | RemoveAclRecord): void {
     const key = patternKey(acl)
-    let own = this.#changed.get(key)
-    if (own === undefined) {
-      own = new Map(this.#image.rulesOf(acl))
-      this.#changed.set(key, own)
-    }
+    const own = this.#changed.getOrInsertComputed(key, () => new Map(this.#image.rulesOf(acl)))
     if (kind === 'acl') own.set(ruleKey(acl), acl)
     else own.delete(ruleKey(acl))
   }

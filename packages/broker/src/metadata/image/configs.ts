@@ -100,12 +100,11 @@ export class ConfigsDelta {
 
   #mutable(type: ConfigResourceType, name: string): ChangedConfigs {
     const key = keyOf(type, name)
-    let own = this.#changed.get(key)
-    if (own === undefined) {
-      own = { type, name, values: new Map(this.#image.of(type, name)) }
-      this.#changed.set(key, own)
-    }
-    return own
+    return this.#changed.getOrInsertComputed(key, () => ({
+      type,
+      name,
+      values: new Map(this.#image.of(type, name)),
+    }))
   }
 }
 

@@ -68,11 +68,10 @@ export class QuotasDelta {
 
   replay({ entity, key, value }: ClientQuotaRecord): void {
     const entityKey = keyOf(entity)
-    let own = this.#changed.get(entityKey)
-    if (own === undefined) {
-      own = { entity, limits: new Map(this.#image.of(entity)) }
-      this.#changed.set(entityKey, own)
-    }
+    const own = this.#changed.getOrInsertComputed(entityKey, () => ({
+      entity,
+      limits: new Map(this.#image.of(entity)),
+    }))
     if (value === undefined) own.limits.delete(key)
     else own.limits.set(key, value)
   }

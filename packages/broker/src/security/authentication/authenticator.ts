@@ -41,11 +41,9 @@ export class Authenticator {
   }
 
   begin(listener: string, remoteAddress: string): SaslSession {
-    let settings = this.#byListener.get(listener)
-    if (settings === undefined) {
-      settings = this.#settingsOf(listener)
-      this.#byListener.set(listener, settings)
-    }
+    const settings = this.#byListener.getOrInsertComputed(listener, () =>
+      this.#settingsOf(listener),
+    )
     return new SaslSession({ ...settings, remoteAddress })
   }
 

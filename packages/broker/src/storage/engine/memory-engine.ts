@@ -26,11 +26,11 @@ export class MemoryEngine implements StorageEngine {
     this.#ensureOpen()
     assert(/^[a-z0-9-]{1,64}$/.test(name), 'a database name must match [a-z0-9-]{1,64}', () => name)
     assert(!this.#open.has(name), 'the database is already open', () => name)
-    let contents = this.#contents.get(name)
-    if (contents === undefined) {
-      contents = { keys: [], values: [], bytes: 0 }
-      this.#contents.set(name, contents)
-    }
+    const contents = this.#contents.getOrInsertComputed(name, () => ({
+      keys: [],
+      values: [],
+      bytes: 0,
+    }))
     const environment = new MemoryEnvironment(name, contents, () => this.#open.delete(name))
     this.#open.set(name, environment)
     return environment

@@ -128,11 +128,11 @@ export class CrashEngine implements StorageEngine {
     if (this.#refused.has(name)) throw new StorageError('corrupt', `${name} is refused`)
     const environment = this.#memory.open(name)
     const { commit } = environment
-    let history = this.#history.get(name)
-    if (history === undefined) {
-      history = { commits: [], resolvedCount: 0, isDropping: false }
-      this.#history.set(name, history)
-    }
+    const history = this.#history.getOrInsertComputed(name, () => ({
+      commits: [],
+      resolvedCount: 0,
+      isDropping: false,
+    }))
     const { commits } = history
     environment.commit = async puts => {
       this.#commitCount += 1

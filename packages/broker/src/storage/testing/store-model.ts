@@ -40,11 +40,9 @@ export class StoreModel {
   set(id: string, log: ModelLog | undefined): () => void {
     this.#operation += 1
     const operation = this.#operation
-    let versions = this.#versions.get(id)
-    if (versions === undefined) {
-      versions = [{ operation: 0, log: undefined }]
-      this.#versions.set(id, versions)
-    }
+    const versions = this.#versions.getOrInsertComputed(id, () => [
+      { operation: 0, log: undefined },
+    ])
     versions.push({ operation, log })
     const incarnation = this.#incarnation
     return () => {

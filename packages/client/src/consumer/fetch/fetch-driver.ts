@@ -256,11 +256,7 @@ type RequestedPartition = ItemOf<RequestedTopic['partitions']>
 function topicsOf(partitionRequests: readonly PartitionRequest[]): RequestedTopic[] {
   const byTopic = new Map<string, { wanted: PartitionRequest; partitions: RequestedPartition[] }>()
   for (const wanted of partitionRequests) {
-    let known = byTopic.get(wanted.topic)
-    if (known === undefined) {
-      known = { wanted, partitions: [] }
-      byTopic.set(wanted.topic, known)
-    }
+    const known = byTopic.getOrInsertComputed(wanted.topic, () => ({ wanted, partitions: [] }))
     known.partitions.push({
       partition: wanted.partition,
       currentLeaderEpoch: wanted.leaderEpoch,

@@ -79,11 +79,6 @@ export class RequestGrouper<S extends RecordSink, T> {
   }
 
   #broker(brokerId: number): BrokerState {
-    let broker = this.#brokers.get(brokerId)
-    if (broker === undefined) {
-      broker = { inFlight: 0, mutedUntilMs: 0 }
-      this.#brokers.set(brokerId, broker)
-    }
-    return broker
+    return this.#brokers.getOrInsertComputed(brokerId, () => ({ inFlight: 0, mutedUntilMs: 0 }))
   }
 }

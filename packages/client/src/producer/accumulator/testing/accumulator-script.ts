@@ -195,11 +195,7 @@ function drain(command: ScriptCommand, state: State): string[] {
   for (const shipment of accumulator.drain(state.atMs, view, command.boolean('urgent'))) {
     lines.push(`to broker ${shipment.brokerId}, acks ${shipment.acks}`)
     for (const { queue, batch } of shipment.batches) {
-      let name = state.names.get(batch)
-      if (name === undefined) {
-        name = `B${state.names.size + 1}`
-        state.names.set(batch, name)
-      }
+      const name = state.names.getOrInsertComputed(batch, () => `B${state.names.size + 1}`)
       state.inFlight.push({ name, shipment, queue, batch })
       lines.push(`  ${name} for ${queue.topic}-${queue.partition}: ${content(batch)}`)
     }
