@@ -71,6 +71,7 @@ test.each([
 test.each([
   ['before', 0],
   ['after', 12_000],
+  ['long after', 35_000],
 ])('a failed job runs if its worker closes %s its retry is due', async (_, drainMs) => {
   for (const seed of [5, 6, 7]) {
     const service = new CrashingService(seed, unreplaced)
@@ -79,7 +80,10 @@ test.each([
     await service.until('it fails', () => service.failedSlot !== undefined)
     const slot = service.failedSlot!
     if (drainMs > 0) service.fleet.instances.get(slot)!.process!.broker!.announceStop('alone')
+    // A worker that finishes its jobs takes no others.
+    service.workers.get(slot)!.pause()
     await service.sleep(500 + drainMs)
+    expect(service.completed).toEqual([])
     await service.wait(service.workers.get(slot)!.close())
     await service.wait(service.fleet.stop(slot, 5_000))
     await service.sleep(15_000)

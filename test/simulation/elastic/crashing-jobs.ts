@@ -2,7 +2,7 @@
 // it. The quorum survives, other jobs go on, and only that job is a dead letter (invariant JOB-30).
 
 import { addressText, type Env } from '@klamm/base/env'
-import { type Job, type JobContext, Kafka, type Queue } from '@klamm/client'
+import { type Job, type JobContext, Kafka, type Queue, type Worker } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { exitLimitsMs } from '../../../packages/cluster/src/launch/exit-stop.ts'
 import { ClusterNetwork } from '../../../packages/node/src/join/cluster-network.ts'
@@ -51,7 +51,7 @@ export class CrashingService {
   /** Where the first attempt of a job that is named `flaky` has failed. */
   failedSlot: number | undefined
   /** By slot: the latest worker. */
-  readonly workers = new Map<number, { concurrency: number; close(): Promise<void> }>()
+  readonly workers = new Map<number, Pick<Worker, 'concurrency' | 'pause' | 'close'>>()
   readonly #withWorker = new WeakSet<Env>()
 
   constructor(seed: number, given: Partial<Crashes> = {}) {

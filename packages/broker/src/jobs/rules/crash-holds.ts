@@ -31,7 +31,7 @@ const maxRead = 200
 /** An instance that ends within this many ms of a failed attempt may have been killed by it. */
 const afterFailureMs = 30_000
 const maxClosed = 32
-/** Longer than the autopilot waits for an absent broker by default. */
+/** Longer than a worker takes to close, and than the autopilot waits for a broker by default. */
 const closedForMs = 600_000
 /** A job whose instances fall silent more often in a row may be the cause, as of a crash. */
 const maxSilences = 2
@@ -70,7 +70,7 @@ export function suspicionOf({ workers }: Store, { suspicion, extras }: Job): num
 /** Call when a worker leaves. Its instance has survived all that has failed there. */
 export function noteClosed(store: Store, { instance }: Worker): void {
   const { meta, nowMs } = store
-  if (instance === undefined || nowMs - (meta.lastError?.at ?? 0) >= afterFailureMs) return
+  if (instance === undefined || nowMs - (meta.lastError?.at ?? 0) > closedForMs) return
   const others = meta.closed?.filter(([id]) => id !== instance) ?? []
   meta.closed = [...others.slice(1 - maxClosed), [instance, nowMs]]
   saveMeta(store)
