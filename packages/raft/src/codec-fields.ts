@@ -48,12 +48,8 @@ export const bytes: Field<Uint8Array> = {
 const packedVoters = new WeakMap<VoterId, readonly unknown[]>()
 
 export const voter: Field<VoterId> = {
-  pack: value => {
-    return packedVoters.getOrInsertComputed(value, () => [
-      value.nodeId,
-      uuidToBytes(value.directoryId),
-    ])
-  },
+  pack: value =>
+    packedVoters.getOrInsertComputed(value, () => [value.nodeId, uuidToBytes(value.directoryId)]),
   unpack: wire => {
     const [nodeId, id] = items(wire, 2)
     if (!(id instanceof Uint8Array && id.length === 16)) {

@@ -74,9 +74,6 @@ export function sampleOf(labels: Sample['labels'], value: Value): Sample | [] {
 export function oncePerScrape<T>(
   make: (reports: readonly NodeReport[]) => T,
 ): (reports: readonly NodeReport[]) => T {
-  const made = new WeakMap<readonly NodeReport[], { readonly value: T }>()
-  return reports => {
-    const found = made.getOrInsertComputed(reports, () => ({ value: make(reports) }))
-    return found.value
-  }
+  const made = new WeakMap<readonly NodeReport[], T>()
+  return reports => made.getOrInsertComputed(reports, make)
 }
