@@ -55,10 +55,10 @@ export class Checkers implements Disposable {
         }
       }),
       method(ReclaimPolicy.prototype, 'isDue', original => {
-        return function (usage) {
+        return function (usage, isCleaning) {
           const isEarly =
             scenario.reclaimsOften && usage.logBytes > 1.5 * usage.liveBytes + earlySlackBytes
-          return isEarly || original.call(this, usage)
+          return isEarly || original.call(this, usage, isCleaning)
         }
       }),
       // With a tiny page cache, a turn may append as much as it cleans. The budget for copies ends

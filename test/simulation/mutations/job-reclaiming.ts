@@ -43,8 +43,8 @@ export const jobReclaimingMutations: readonly Mutation[] = [
   ),
   bug('JOB-26', 'grows', 'the live size is counted twice', () =>
     method(ReclaimPolicy.prototype, 'isDue', original => {
-      return function (usage) {
-        return original.call(this, { ...usage, liveBytes: 2 * usage.liveBytes })
+      return function (usage, isCleaning) {
+        return original.call(this, { ...usage, liveBytes: 2 * usage.liveBytes }, isCleaning)
       }
     }),
   ),

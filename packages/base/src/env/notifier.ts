@@ -1,10 +1,11 @@
 // Lets tasks wait for a notification, with an optional timeout.
 
+import { TransientSet } from '../transient.ts'
 import type { Clock, Timer } from './clock.ts'
 
 export class Notifier {
   readonly #clock: Pick<Clock, 'setTimer'>
-  readonly #waiting = new Set<() => void>()
+  readonly #waiting = new TransientSet<() => void>()
 
   constructor(clock: Pick<Clock, 'setTimer'>) {
     this.#clock = clock
@@ -13,7 +14,7 @@ export class Notifier {
   /** Wakes all current waiters. Has no effect on later waits. */
   notify(): void {
     if (this.#waiting.size === 0) return
-    for (const wake of [...this.#waiting]) wake()
+    for (const wake of this.#waiting.values()) wake()
   }
 
   /**

@@ -30,7 +30,7 @@ export function keepMemory({ buffers, youngBytes, ...limits }: MemoryKeeperOptio
   // Bun's collector counts buffers, and also runs in an idle thread.
   if (isBun) return
   // Node cuts small buffers from blocks of this size. One that survives keeps its whole block.
-  Buffer.poolSize = 8 * 1024
+  Buffer.poolSize = 2 * 1024
   const policy = new GarbagePolicy(limits)
   // Only a full collection finalizes an object.
   const collections = new FinalizationRegistry<void>(() => policy.collectionEnded())

@@ -5,7 +5,13 @@
 
 import type { BufferOwner } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
-import { type BatchHeader, isControlBatch, RecordsError, readMarker } from '@klamm/protocol'
+import {
+  type BatchHeader,
+  isControlBatch,
+  isTransactionalBatch,
+  RecordsError,
+  readMarker,
+} from '@klamm/protocol'
 import type {
   BatchInfo,
   CachedRead,
@@ -168,7 +174,9 @@ export class ReplicaLog {
    */
   append(batch: Uint8Array, header: BatchHeader): void {
     const wallMs = this.#clock.wallMs()
-    const indexed = isControlBatch(header) ? withMarker(batch, header) : header
+    // The control batches of a job store are not transactional.
+    const isMarker = isControlBatch(header) && isTransactionalBatch(header)
+    const indexed = isMarker ? withMarker(batch, header) : header
     this.#log.append(batch, withAppendTime(indexed, wallMs))
     this.#epochs.assign(header.partitionLeaderEpoch, header.baseOffset)
     this.#derived.apply(indexed, wallMs)

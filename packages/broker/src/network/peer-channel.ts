@@ -2,7 +2,15 @@
 // Connects lazily and reconnects after a loss. A peer that stays silent while a response is due is
 // pinged, and disconnected if the ping gets no response.
 
-import { assert, type BufferOwner, type BufferPool, giveTo, int32At, release } from '@klamm/base'
+import {
+  assert,
+  type BufferOwner,
+  type BufferPool,
+  giveTo,
+  int32At,
+  release,
+  TransientMap,
+} from '@klamm/base'
 import {
   type ByteStream,
   type Clock,
@@ -75,7 +83,7 @@ interface Waiting extends PeerRequestOptions {
 export class PeerChannel implements AsyncDisposable {
   readonly brokerId: number
   readonly #options: PeerChannelOptions
-  readonly #waiting = new Map<number, Waiting>()
+  readonly #waiting = new TransientMap<number, Waiting>()
   #stream: ByteStream | undefined
   #connecting: Promise<ByteStream> | undefined
   #pushListener: PushListener | undefined
@@ -354,7 +362,7 @@ export class PeerChannel implements AsyncDisposable {
     this.#isPinged = false
     this.#silenceTimer?.cancel()
     this.#silenceTimer = undefined
-    const waiting = [...this.#waiting.values()]
+    const waiting = this.#waiting.values()
     this.#waiting.clear()
     const error = new NetworkError('closed', `the connection to broker ${this.brokerId} was lost`, {
       cause,

@@ -1,7 +1,7 @@
 // The leader's side of push replication: for each follower's connection, it sends what all
 // partitions have appended in one frame, and counts acknowledgements as fetches.
 
-import { assert, BufferOwner } from '@klamm/base'
+import { assert, BufferOwner, TransientSet } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
 import { DecodeError } from '@klamm/protocol'
 import type { Connection } from '../network/connection.ts'
@@ -90,7 +90,7 @@ export class Pusher {
   /** The streams that are not idle. An idle one costs no time until its partition wakes it. */
   readonly #active = new Set<Stream>()
   /** The streams whose follower has records that it does not know to be committed. */
-  readonly #unconfirmed = new Set<Stream>()
+  readonly #unconfirmed = new TransientSet<Stream>()
   /** Each frame of the follower counts as a fetch of the idle streams. */
   readonly #session = { lastFetchMs: Number.NEGATIVE_INFINITY, responseCount: 0 }
   #brokerEpoch = -1
@@ -219,7 +219,7 @@ export class Pusher {
       // A new set is in V8's young generation; see transient.ts.
       if (this.#due.size === 0) this.#due = new Set()
       if (this.#outgoing.length === 0) return
-      for (const stream of this.#unconfirmed) this.#sendHighWatermark(stream)
+      for (const stream of this.#unconfirmed.keys()) this.#sendHighWatermark(stream)
       this.#connection.post(encodePushes(this.#outgoing))
       this.#outgoing = []
       this.#owner[Symbol.dispose]()

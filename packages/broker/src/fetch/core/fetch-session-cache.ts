@@ -2,7 +2,7 @@
 // selects the partitions to read and to include in the response, and chooses a session to evict
 // when all cache slots are in use.
 
-import { assert, type Random } from '@klamm/base'
+import { assert, type Random, transient } from '@klamm/base'
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { IdleFetch, IdleWatcher } from '../../partition/core/idle-fetch.ts'
 import {
@@ -328,11 +328,11 @@ class IncrementalFetch implements FetchContext {
     this.#epoch = session.epoch
     this.#cached = session.active()
     this.partitions = this.#cached.map(({ request }) => request)
-    session.onWake = (cached, hasNews) => {
+    session.onWake = transient((cached, hasNews) => {
       this.#cached.push(cached)
       this.partitions.push(cached.request)
       this.onWake?.(hasNews)
-    }
+    })
   }
 
   respond(

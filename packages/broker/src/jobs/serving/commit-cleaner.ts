@@ -62,12 +62,13 @@ export class CommitCleaner {
    */
   clean(store: Store, endOffset: number, length: number, commits: number): number {
     const { rows } = store
-    const copied = new Set<string>()
+    // By place, because V8 copies a string to its old generation when it becomes a key.
+    const copied = new Map<number, string>()
     let readBytes = 0
     const leftBytes = (): number => readsPerCopy * (length - rows.changedLength) - readBytes
-    const copy = (key: string, value: string): boolean => {
-      if (!copied.has(key)) relogRow(store, key, value)
-      copied.add(key)
+    const copy = (key: string, value: string, place: number): boolean => {
+      if (copied.get(place) !== key) relogRow(store, key, value)
+      copied.set(place, key)
       return leftBytes() > 0 && this.#log.allowance.mayRead()
     }
     for (const batch of this.#log.batches(this.#offset, endOffset)) {

@@ -164,7 +164,8 @@ export class Reclaimer {
     if (this.#pending !== undefined && this.#method !== 'clean') return undefined
     const usage = this.#usage()
     const isDemanded = reclaimBelow > completeFrom
-    if (!isDemanded && !this.#policy.isDue(usage) && !this.#cleaner.isInCommit) return undefined
+    const isDue = this.#policy.isDue(usage, this.#method === 'clean')
+    if (!isDemanded && !isDue && !this.#cleaner.isInCommit) return undefined
     const keptFrom = this.#keptFrom()
     if (keptFrom <= (isDemanded ? completeFrom : this.#cleaner.offset)) return undefined
     const keptBytes = keptFrom < log.logEndOffset ? log.sizeBytes - log.bytesBefore(keptFrom) : 0
@@ -194,7 +195,7 @@ export class Reclaimer {
     const { log } = partition
     const { sizeBytes } = log
     // The copies of a commit free nothing until it is finished, so that is done in any case.
-    const isDue = this.#policy.isDue(this.#usage())
+    const isDue = this.#policy.isDue(this.#usage(), true)
     const endOffset = isDue ? this.#keptFrom() : this.#cleaner.offset + 1
     const end = log.allowance.isCold ? Math.min(endOffset, this.#loadedOffset) : endOffset
     const left = this.#cleaner.clean(store, end, partLength, commits)

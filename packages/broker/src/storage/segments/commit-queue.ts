@@ -1,7 +1,7 @@
 // One write queue for all logs, with group commit. Writes that arrive during an LMDB write
 // transaction share the next transaction, so transactions grow with the load.
 
-import { assert } from '@klamm/base'
+import { assert, transient } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
 import { StorageError } from '@klamm/base/env'
 import type { DiskThrottle } from '../disk/disk-throttle.ts'
@@ -210,10 +210,10 @@ export class CommitQueue {
    */
   whenEmpty<T>(capture: () => T): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<T>()
-    this.#onEmpty = () => {
+    this.#onEmpty = transient(() => {
       if (this.#failure !== undefined) reject(this.#failure)
       else resolve(Promise.try(capture))
-    }
+    })
     void Promise.resolve().then(() => this.#notifyIfEmpty())
     return promise
   }

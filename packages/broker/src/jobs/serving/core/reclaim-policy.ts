@@ -60,10 +60,13 @@ export class ReclaimPolicy {
     return undefined
   }
 
-  /** Whether the log should become shorter. */
-  isDue(usage: LogUsage): boolean {
-    const factor = growthFactor[usage.isSpaceWanted ? 'tight' : 'usual']
-    return this.#tightUntil !== undefined || usage.logBytes > factor * usage.liveBytes + slackBytes
+  /**
+   * Whether the log should become shorter. Cleaning that has begun frees the slack too, because
+   * each deletion interrupts the pushes to the followers.
+   */
+  isDue({ logBytes, liveBytes, isSpaceWanted }: LogUsage, isCleaning: boolean): boolean {
+    const maxBytes = growthFactor[isSpaceWanted ? 'tight' : 'usual'] * liveBytes
+    return this.#tightUntil !== undefined || logBytes > maxBytes + slackBytes / (isCleaning ? 8 : 1)
   }
 
   /** For a log that is due, of which retention and open transactions let `freeableBytes` go. */

@@ -1,6 +1,7 @@
 // Limits the memory that the pages of all job tables on a broker occupy.
 
 import { assert } from '@klamm/base'
+import { SpareLeaves } from './spare-leaves.ts'
 
 export interface CachedPage {
   /** Set on each use. Such a page survives one round of eviction. */
@@ -16,12 +17,14 @@ const keptBytes = 4 * 1024 * 1024
 export class PageCache {
   /** Changed pages, which cannot be evicted until they are on disk. */
   unstoredBytes = 0
+  readonly spares: SpareLeaves
   readonly #maxBytes: number
   #cleanBytes = 0
   readonly #clean = new Set<CachedPage>()
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
+    this.spares = new SpareLeaves(Math.min(maxBytes / 8, keptBytes / 2))
   }
 
   /** Whether a checkpoint should be written now. */

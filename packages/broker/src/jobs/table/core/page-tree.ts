@@ -75,8 +75,8 @@ const nameBytes = 8
 
 export class PageTree implements PageOwner {
   readonly utf8: Utf8
+  readonly cache: PageCache
   readonly #read: TreeOptions['read']
-  readonly #cache: PageCache
   /** The pages in memory: all changed ones, and those in the cache. */
   readonly #pages = new Map<number, Page>()
   /** Null for a removed page. */
@@ -98,7 +98,7 @@ export class PageTree implements PageOwner {
   constructor({ read, cache, utf8 }: TreeOptions, root?: TreeRoot) {
     this.utf8 = utf8
     this.#read = read
-    this.#cache = cache
+    this.cache = cache
     this.#key = new ByteWriter(utf8)
     this.#pageCount = root?.pageCount ?? 0
     this.#sealedCount = this.#pageCount
@@ -123,19 +123,19 @@ export class PageTree implements PageOwner {
     return this.utf8.read(leaf.bytes.array, at, at + leaf.valueLength(row))
   }
 
-  /** Takes what `change` takes. Returns the row if it has that value. */
+  /** Takes what `change` takes. Returns the row if it has that value, and a number for its place. */
   match(
     source: Bytes,
     at: number,
     keyLength: number,
     valueLength: number,
-  ): [key: string, value: string] | undefined {
+  ): [key: string, value: string, place: number] | undefined {
     const { leaf, found: row } = this.#fingerOf(source.view, at, keyLength)
     if (row < 0 || !leaf.hasValue(row, source, at + keyLength + 1, valueLength)) return undefined
     const { array } = leaf.bytes
     const valueAt = leaf.valueAt(row)
     const key = this.utf8.read(array, leaf.keyAt(row), valueAt - 1)
-    return [key, this.utf8.read(array, valueAt, valueAt + valueLength)]
+    return [key, this.utf8.read(array, valueAt, valueAt + valueLength), 512 * leaf.name + row]
   }
 
   /** `source` has the key, a line feed and the value at `at`. An empty value deletes the row. */
@@ -245,7 +245,7 @@ export class PageTree implements PageOwner {
 
   /** Frees the memory. The tree must not be used afterwards. */
   close(): void {
-    for (const page of this.#pages.values()) this.#cache.remove(page)
+    for (const page of this.#pages.values()) this.cache.remove(page)
     this.#pages.clear()
     this.#forgetChanges()
   }
@@ -263,9 +263,9 @@ export class PageTree implements PageOwner {
   #forgetChanges(): void {
     this.#changed = new Map()
     this.#liftFingers()
-    this.#cache.unstoredBytes -= this.#changedBytes
+    this.cache.unstoredBytes -= this.#changedBytes
     this.#changedBytes = 0
-    assert(this.#cache.unstoredBytes >= 0, 'a tree must free only what it has charged')
+    assert(this.cache.unstoredBytes >= 0, 'a tree must free only what it has charged')
   }
 
   #encode(key: string): ByteWriter {
@@ -401,7 +401,7 @@ export class PageTree implements PageOwner {
   #addClean(page: Page): void {
     page.isChanged = false
     page.heldBytes = page.memoryBytes
-    this.#cache.add(page)
+    this.cache.add(page)
   }
 
   #add(page: Page): Page {
@@ -422,7 +422,7 @@ export class PageTree implements PageOwner {
 
   #noteChange(page: Page): void {
     if (!page.isChanged) {
-      this.#cache.remove(page)
+      this.cache.remove(page)
       page.heldBytes = 0
       page.isChanged = true
       this.#changed.set(page.name, page)
@@ -434,7 +434,7 @@ export class PageTree implements PageOwner {
     const more = heldBytes - page.heldBytes
     page.heldBytes = heldBytes
     this.#changedBytes += more
-    this.#cache.unstoredBytes += more
+    this.cache.unstoredBytes += more
   }
 }
 

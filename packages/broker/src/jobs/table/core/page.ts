@@ -6,13 +6,12 @@
 // In memory, the buffer ends with a slot for each row, which holds its position. Slots ascend
 // towards the rows. In an array on the heap, they would be most of what a job leaves there.
 //
-// Pages reach V8's old generation, where only a full collection would free their buffers. So a leaf
-// keeps its buffer while the rows fit, and frees it itself. Nothing else may hold a view of it.
-// Inner pages rarely change, and do neither, because the tree holds views of their keys.
+// A leaf owns its buffer, and passes it on to other leaves. Nothing else may hold a view of it.
+// Inner pages rarely change, and leave theirs to V8, because the tree holds views of their keys.
 
-import { assert, freeBuffer } from '@klamm/base'
+import { assert } from '@klamm/base'
 import { type Bytes, bytesOf, compare, copy, type Utf8 } from './bytes.ts'
-import type { CachedPage } from './page-cache.ts'
+import type { CachedPage, PageCache } from './page-cache.ts'
 
 const headerBytes = 8
 const slotBytes = 4
@@ -35,6 +34,7 @@ const rowOverhead = headerBytes + 1
 
 export interface PageOwner {
   readonly utf8: Utf8
+  readonly cache: PageCache
   onEvicted(page: Page): void
 }
 
@@ -73,7 +73,7 @@ export class Page implements CachedPage {
     const page = new Page(owner, name, stored[0] === leafMark)
     page.bytes = bytesOf(stored)
     for (; page.#size < stored.length; page.#size += page.#sizeAt(page.#size)) page.#count += 1
-    const bytes = bytesOf(owner.utf8.allocate(page.#neededBytes))
+    const bytes = page.#take(page.#neededBytes)
     bytes.array.set(stored)
     page.#setPacked(bytes)
     page.#wasStored = true
@@ -157,14 +157,11 @@ export class Page implements CachedPage {
   /** `source` has the key, a line feed and the value at `at`. */
   insert(row: number, source: Bytes, at: number, keyLength: number, valueLength: number): void {
     const size = rowOverhead + keyLength + valueLength
-    const freeBytes = this.#freeBytes
-    if (size + slotBytes > freeBytes) {
-      const capacity = this.bytes.array.length
+    if (size + slotBytes > this.#freeBytes) {
       const needed = this.#neededBytes + size + slotBytes
-      // A page without any room has just been read or stored, and most of those get few changes.
-      const spare = Math.min(needed, maxBytes.ascending) >> (freeBytes <= slotBytes ? 3 : 1)
-      const fits = this.isLeaf && needed + (spare >> 1) <= capacity
-      this.#compact(fits ? capacity : needed + spare)
+      // Most pages that have just been read or stored get few changes.
+      const isPacked = this.#end === this.#size && this.#wasStored
+      this.#compact(needed + (Math.min(needed, maxBytes.ascending) >> (isPacked ? 3 : 1)))
     }
     const { array, view } = this.bytes
     const start = this.#end
@@ -218,7 +215,7 @@ export class Page implements CachedPage {
     right.#count = this.#count - row
     for (let i = 0; i < right.#count; i++) right.#size += this.#sizeAt(right.#start(i))
     const capacity = Math.max(right.#neededBytes, expectedSize + this.#count * slotBytes) + 512
-    right.#setPacked(right.#packed(capacity))
+    right.#setPacked(right.#packInto(right.#take(capacity)))
     this.#count = row
     this.#size -= right.#size - 1
     right.lastInsert = this.lastInsert - row
@@ -231,7 +228,7 @@ export class Page implements CachedPage {
     const needed = this.#neededBytes
     if (this.bytes.array.length > needed + (needed >> 2) && !this.#wasStored) this.#compact(needed)
     this.#wasStored = true
-    return this.#packed(this.#size).array
+    return this.#packInto(bytesOf(this.#owner.utf8.allocate(this.#size))).array
   }
 
   evict(): void {
@@ -241,7 +238,9 @@ export class Page implements CachedPage {
 
   /** The page must not be used afterwards. */
   free(): void {
-    if (this.isLeaf && this.bytes !== noRows) freeBuffer(this.bytes.array.buffer as ArrayBuffer)
+    if (!this.isLeaf || this.bytes === noRows) return
+    this.#owner.cache.spares.add(this.bytes)
+    this.bytes = noRows
   }
 
   /** The size of a buffer without room for more rows. */
@@ -267,15 +266,16 @@ export class Page implements CachedPage {
     return rowOverhead + view.getInt32(start, true) + view.getInt32(start + 4, true)
   }
 
-  /** Drops the dead rows. The buffer stays if it has that capacity. */
+  #take(capacity: number): Bytes {
+    const { cache, utf8 } = this.#owner
+    return (this.isLeaf && cache.spares.take(capacity)) || bytesOf(utf8.allocate(capacity))
+  }
+
+  /** Drops the dead rows. */
   #compact(capacity: number): void {
-    const packed = this.#packed(capacity)
-    const stays = capacity === this.bytes.array.length && this.isLeaf
-    if (stays) {
-      this.bytes.array.set(packed.array.subarray(0, this.#size))
-      freeBuffer(packed.array.buffer as ArrayBuffer)
-    } else this.free()
-    this.#setPacked(stays ? this.bytes : packed)
+    const packed = this.#packInto(this.#take(capacity))
+    this.free()
+    this.#setPacked(packed)
   }
 
   /** `bytes` has all rows in order, without gaps. */
@@ -290,9 +290,8 @@ export class Page implements CachedPage {
     assert(this.#freeBytes >= 0, "a page's slots must not overlap its rows")
   }
 
-  /** Copies the rows to a new buffer, adjacent ones together. */
-  #packed(capacity: number): Bytes {
-    const target = bytesOf(this.#owner.utf8.allocate(capacity))
+  /** Copies the rows, adjacent ones together. */
+  #packInto(target: Bytes): Bytes {
     target.array[0] = this.isLeaf ? leafMark : innerMark
     let end = 1
     for (let row = 0; row < this.#count;) {

@@ -151,7 +151,7 @@ export function visitCurrentRows(
   changes: Bytes,
   from: number,
   to: number,
-  visit: (key: string, value: string) => boolean,
+  visit: (key: string, value: string, place: number) => boolean,
 ): number {
   const { array } = changes
   let at = from
