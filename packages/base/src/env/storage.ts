@@ -4,7 +4,7 @@
 
 /**
  * One write within a storage transaction. A null `value` deletes the key. If `value` is an array of
- * buffers, the engine stores their concatenation without making an intermediate copy.
+ * buffers, the engine stores their concatenation.
  */
 export interface Put {
   /** 1 to 64 bytes; keys are ordered bytewise. */

@@ -9,6 +9,7 @@
 // and the store changes between two names. The catalog is copied last: it makes a copy valid.
 
 import { Buffer } from 'node:buffer'
+import { freeBuffer } from '@klamm/base'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 
 export interface IndexFormat<Value> {
@@ -17,6 +18,7 @@ export interface IndexFormat<Value> {
    * name and delete the LMDB environments that have the earlier names.
    */
   readonly name: string
+  /** The result must have a buffer of its own. */
   encode(key: string, value: Value): Uint8Array
   /** Undefined if the checksum is wrong. */
   decode(key: string, stored: Uint8Array): Value | undefined
@@ -47,6 +49,9 @@ const catalog = prefixOf(0)
  * rows.
  */
 const maxRemovedKeys = 5_000
+
+/** V8 counts a buffer until it is collected, so a written value of this size is freed at once. */
+const minFreedBytes = 1024
 
 /** What one step of `rewrite` copies. An entry counts at least `entryBytes`. */
 const copyStep = { bytes: 256 * 1024, entryBytes: 256 }
@@ -249,10 +254,12 @@ export class IndexStore<Value = string> implements AsyncDisposable {
       puts.push(putOf(scheduleFormat, catalog + prefix, logId))
     this.#catalogChanges.clear()
     await this.#environment.commit(puts)
-    if (this.#copy === undefined) return
-    const { environment, nextKey } = this.#copy
+    const { environment, nextKey = '' } = this.#copy ?? {}
     const isCopied = (key: string): boolean => key < nextKey && !key.startsWith(catalog)
-    await environment.commit(puts.filter(({ key }) => isCopied(textOf(key))))
+    await environment?.commit(puts.filter(({ key }) => isCopied(textOf(key))))
+    for (const { value } of puts)
+      if (value instanceof Uint8Array && value.length >= minFreedBytes)
+        freeBuffer(value.buffer as ArrayBuffer)
   }
 
   /** Makes a `commit` reject with StorageError `closed` if it waits for the check of the file. */

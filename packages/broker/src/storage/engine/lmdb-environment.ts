@@ -29,8 +29,11 @@ export function openDatabase(settings: DatabaseSettings): Database {
   }
 }
 
-/** A checkpoint of this size gets its own thread, so that appends do not queue behind it. */
-const longCheckpointBytes = 1024 * 1024
+/**
+ * A checkpoint of this size gets its own thread, so that appends do not queue behind it. A smaller
+ * one delays them less than starting that thread.
+ */
+const longCheckpointBytes = 2 * 1024 * 1024
 
 /** The size limit per transaction when filling a new LMDB file; bounds LMDB's memory use. */
 const transactionBytes = 8 * 1024 * 1024

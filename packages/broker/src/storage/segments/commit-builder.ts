@@ -72,7 +72,7 @@ export class CommitBuilder {
     }
     const values = layOut(batches, this.#buffers)
     let valueBytes = 0
-    for (const value of values) valueBytes += value.length
+    for (const { bytes } of batches) valueBytes += bytes.length
 
     // Assign each batch its location on disk first, because `#record` encodes those locations.
     for (const item of batches) this.#place(item, segment.id, recordSequence)

@@ -6,7 +6,7 @@
 // Each segment file has a count of the batches that are still in use. This module lowers that count
 // when batches are removed from an index.
 
-import { present } from '@klamm/base'
+import { freeBuffer, present } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
 import { rowBytes } from './batch-row.ts'
@@ -21,7 +21,7 @@ const defaultCacheBytes = 16 * 1024 * 1024
  * A checkpoint shrinks the cache to this multiple of what it writes, which covers the pages that
  * the next ones merge. Otherwise a light load would slowly fill it with pages that nobody reads.
  */
-const keptAtSave = { factor: 2, leastBytes: 1024 * 1024 }
+const keptAtSave = { factor: 2, leastBytes: 2.5 * 1024 * 1024 }
 /** The memory overhead of one cached index page: an ArrayBuffer and three typed array objects. */
 const pageOverheadBytes = 512
 /**
@@ -237,24 +237,27 @@ export class IndexPages implements PageSource {
     for (const id of this.#freedIds) puts.push(...pageDeletes(id))
     this.count -= this.#freedIds.length
     this.#freedIds = []
-    const written: IndexChunk[] = []
+    const written = new Map<IndexChunk, Float64Array>()
     for (const [chunk, { logNumber }] of this.#changed) {
       let { page } = chunk
       if (page === undefined || chunk.isDirty) {
-        page = pagePut(page?.id ?? this.#newId(), chunk.pageRows(), puts)
+        const rows = chunk.pageRows()
+        page = pagePut(page?.id ?? this.#newId(), rows, puts)
         chunk.saved(page)
-        written.push(chunk)
+        written.set(chunk, rows)
       }
       const { first, end, summary } = chunk
       puts.push(chunkPut(logNumber, { page, first, end, summary }))
     }
     this.#changed.clear()
     return () => {
-      const rows = written.reduce((sum, { end }) => sum + end, 0)
-      this.#evictTo(Math.max(keptAtSave.leastBytes, keptAtSave.factor * rows * rowBytes))
-      for (const chunk of written) {
+      let bytes = 0
+      for (const [chunk, rows] of written) {
+        bytes += rows.byteLength
+        freeBuffer(rows.buffer as ArrayBuffer)
         if (chunk.page !== undefined && !chunk.isDirty) this.#cache(chunk, chunk.page)
       }
+      this.#evictTo(Math.max(keptAtSave.leastBytes, keptAtSave.factor * bytes))
     }
   }
 

@@ -44,7 +44,7 @@ export class TailCache {
   add(item: Appended): void {
     this.#items.push(item)
     const { sizeInBytes } = item
-    // A smaller batch is copied out of its request before it becomes durable.
+    // A smaller batch leaves a large request before it becomes durable; see value-layout.ts.
     if (sizeInBytes >= unsharedValueBytes) {
       const { buffer } = item.bytes
       if (sizeInBytes < buffer.byteLength * ownBufferFraction) item.sharedBuffer = buffer

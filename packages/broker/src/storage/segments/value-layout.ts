@@ -25,18 +25,25 @@ export const unsharedValueBytes = 14 * 1024
  */
 const blockBytes = { own: 128 * 1024, shared: 64 * 1024 }
 
+/**
+ * A small batch is copied out of its request, which it would keep in memory. But a value of up to
+ * this size is left in parts, unless one of them has a larger buffer.
+ */
+const uncopiedBytes = 4 * 1024
+
+type Value = Uint8Array | Uint8Array[]
+
 /** The fields of a batch that are read and set when batches are packed into LMDB values. */
 export interface PackableBatch extends Pick<Appended, 'bytes' | 'valueIndex' | 'offsetInValue'> {
   readonly state: { readonly number: number }
 }
 
 /**
- * Packs the batches into buffers and returns the buffers. Each buffer becomes one LMDB value. Also
- * stores each batch's location in the batch's `valueIndex` and `offsetInValue` fields. The
- * values live as long as their batches.
+ * Packs the batches into LMDB values, which live as long as their batches. Stores each batch's
+ * location in its `valueIndex` and `offsetInValue` fields.
  */
-export function layOut(batches: readonly PackableBatch[], buffers?: BufferPool): Uint8Array[] {
-  const values: Uint8Array[] = []
+export function layOut(batches: readonly PackableBatch[], buffers?: BufferPool): Value[] {
+  const values: Value[] = []
   const small: PackableBatch[] = []
   for (const batch of batches) {
     if (batch.bytes.length >= standaloneBatchBytes) addUnpacked(batch, values)
@@ -60,40 +67,44 @@ export function layOut(batches: readonly PackableBatch[], buffers?: BufferPool):
   return values
 }
 
-function addUnpacked(batch: PackableBatch, values: Uint8Array[]): void {
+function addUnpacked(batch: PackableBatch, values: Value[]): void {
   batch.valueIndex = values.length
   batch.offsetInValue = 0
   values.push(batch.bytes)
 }
 
-/** Copies the batches, in their order, into blocks of up to `maxBytes`. */
+/** Joins the batches, in their order, into values of up to `maxBytes`. */
 function pack(
   batches: readonly PackableBatch[],
   maxBytes: number,
-  values: Uint8Array[],
+  values: Value[],
   buffers: BufferPool | undefined,
 ): void {
   for (let first = 0, end = 0; first < batches.length; first = end) {
-    let bytes = 0
+    let [bytes, heldBytes] = [0, 0]
     for (; end < batches.length; end++) {
-      const { length } = (batches[end] as PackableBatch).bytes
-      if (bytes + length > maxBytes) break
-      bytes += length
-    }
-    const block = buffers?.take(bytes) ?? uninitialized(bytes)
-    let at = 0
-    for (let i = first; i < end; i++) {
-      const batch = batches[i] as PackableBatch
-      const { length } = batch.bytes
-      block.set(batch.bytes, at)
-      release(batch.bytes)
-      retain(block)
-      batch.bytes = block.subarray(at, at + length)
+      const batch = batches[end] as PackableBatch
+      if (bytes + batch.bytes.length > maxBytes) break
       batch.valueIndex = values.length
-      batch.offsetInValue = at
-      at += length
+      batch.offsetInValue = bytes
+      bytes += batch.bytes.length
+      heldBytes = Math.max(heldBytes, bytes, batch.bytes.buffer.byteLength)
     }
-    values.push(block)
-    release(block)
+    const joined = batches.slice(first, end)
+    if (heldBytes <= uncopiedBytes) values.push(joined.map(each => each.bytes))
+    else values.push(moveTo(buffers?.take(bytes) ?? uninitialized(bytes), joined))
   }
+}
+
+/** The batches take over the reference to `block`. */
+function moveTo(block: Uint8Array, batches: readonly PackableBatch[]): Uint8Array {
+  for (const batch of batches) {
+    const { bytes, offsetInValue } = batch
+    block.set(bytes, offsetInValue)
+    batch.bytes = block.subarray(offsetInValue, offsetInValue + bytes.length)
+    retain(block)
+    release(bytes)
+  }
+  release(block)
+  return block
 }
