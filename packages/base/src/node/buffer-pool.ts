@@ -8,7 +8,7 @@ import { setTimeout } from './real-time.ts'
  * A spare buffer is freed after one to two of these. V8 collects when memory has fallen and risen
  * again by a few megabytes, so the pool must not follow every change of the load.
  */
-const spareMs = 60_000
+const spareMs = 15_000
 
 /** `maxSpareBytes` counts as garbage in the memory budget. */
 export function nodeBufferPool(maxSpareBytes: number): BufferPool {
