@@ -128,7 +128,9 @@ export class AgingStore implements Disposable {
   async checkSize(retainedBytes = 0): Promise<void> {
     const liveBytes = await this.liveBytes()
     const { sizeBytes } = this.log
-    demand('JOB-26', sizeBytes <= 3 * liveBytes + slackBytes + retainedBytes, () => {
+    const { completed, cancelled } = this.leader.store.meta.counts
+    const maxBytes = 3 * liveBytes + 1_024 * (completed + cancelled) + slackBytes
+    demand('JOB-26', sizeBytes <= maxBytes + retainedBytes, () => {
       return `the store has ${liveBytes} bytes, but a log of ${sizeBytes}`
     })
   }

@@ -173,7 +173,9 @@ export class Checkers implements Disposable {
     for (const [partition, { store }] of this.#replicas) {
       const { sizeBytes } = partition.log
       const liveBytes = store.rows.length + store.rows.referencedBytes
-      if (!this.#isRunning(partition) || sizeBytes <= 3 * liveBytes + 530_000) continue
+      const historyCount = store.rows.countOf('c') + store.rows.countOf('k')
+      const maxBytes = 3 * liveBytes + 1_024 * historyCount + 530_000
+      if (!this.#isRunning(partition) || sizeBytes <= maxBytes) continue
       return `${store.name} has ${liveBytes} bytes, but a log of ${sizeBytes}`
     }
     return undefined

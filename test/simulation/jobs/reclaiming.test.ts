@@ -150,3 +150,11 @@ test("neither a producer's timestamp nor a clock that was ahead decides what is 
   await site.runFor(70_000)
   await store.checkSize()
 })
+
+test('the history of jobs that arrive one at a time is not copied', async () => {
+  using store = await start(2_000)
+  store.dataBytes = 400
+  await runRounds(store, 3_500, 1, 10)
+  expect(store.log.logStartOffset).toBeGreaterThan(0)
+  expect(store.appended.byReclaiming).toBeLessThan(0.01 * store.appended.byJobs)
+})

@@ -4,6 +4,7 @@ import { inspect } from 'node:util'
 import { BufferOwner, release } from '@klamm/base'
 import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
 import { LoggedData } from '../../../packages/broker/src/jobs/serving/logged-data.ts'
+import { Page } from '../../../packages/broker/src/jobs/table/core/page.ts'
 import { ResponseQueue } from '../../../packages/broker/src/network/response-queue.ts'
 import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
 import { scenarioOf } from '../jobs/scenario.ts'
@@ -34,6 +35,21 @@ export const bufferMutations: readonly Mutation[] = [
         return function () {
           original.call(this)
           return []
+        }
+      }),
+  },
+  {
+    name: 'res-leaf-passes-on-used-buffer',
+    what: 'a leaf passes its buffer on at a checkpoint, and goes on using it',
+    hunt: async seed => (await simulateJobs(scenarioOf(seed))).failure,
+    apply: () =>
+      method(Page.prototype, 'toStored', original => {
+        return function () {
+          const stored = original.call(this)
+          const { bytes } = this
+          this.free()
+          this.bytes = bytes
+          return stored
         }
       }),
   },

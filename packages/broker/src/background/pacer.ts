@@ -2,6 +2,7 @@
 // in short steps, and take turns: one step runs per event loop iteration, in the order of arrival.
 // While requests arrive, a pause follows each step, in proportion to what the step has cost.
 
+import { TransientSet } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
 
 export interface PacerOptions {
@@ -28,7 +29,7 @@ export const pacing = {
 
 export class Pacer {
   readonly #options: PacerOptions
-  readonly #waiting = new Set<() => void>()
+  readonly #waiting = new TransientSet<() => void>()
   /** Set while steps wait. */
   #timer: Timer | undefined
   #isPausing = false
@@ -124,7 +125,7 @@ export class Pacer {
 
   #turn(): void {
     const { clock } = this.#options
-    const [step] = this.#waiting
+    const [step] = this.#waiting.keys()
     // Charges during a pause do not prolong it: they could postpone a waiting step for ever.
     if (step !== undefined && (this.#isPausing || this.pauseMs === 0)) {
       const startMs = clock.monotonicMs()

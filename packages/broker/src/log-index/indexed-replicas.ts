@@ -78,7 +78,7 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
   readonly #runnable = new TransientSet<Replica>()
   readonly #nextTurn: NextTurn
   /** The replicas that wait for a turn of the pacer. Together they are one of its tasks. */
-  readonly #background = new Set<Replica>()
+  readonly #background = new TransientSet<Replica>()
   /** In the order of their turns. */
   readonly #unstored = new Set<Replica>()
   readonly #storeNow: Notifier
@@ -251,7 +251,7 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
   }
 
   readonly #onTurn = (): void => {
-    const [replica] = this.#background
+    const [replica] = this.#background.keys()
     if (replica === undefined) return
     this.#background.delete(replica)
     this.dueTimes.noteTime()

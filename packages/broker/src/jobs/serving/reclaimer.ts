@@ -278,6 +278,7 @@ export class Reclaimer {
       this.#obsolete = { from, to, bytes: from < to ? log.bytesBefore(to) : 0 }
     return {
       liveBytes: liveBytesOf(store.rows.tree, store.meta),
+      historyCount: store.meta.counts.completed + store.meta.counts.cancelled,
       logBytes: log.sizeBytes - this.#obsolete.bytes,
       isSpaceWanted: isSpaceWanted(),
     }

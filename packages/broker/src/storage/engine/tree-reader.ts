@@ -35,8 +35,8 @@ class PageRing {
   }
 }
 
-/** For all files of this thread: 2 MiB with the usual page size. */
-const cached = { branches: new PageRing(384), leaves: new PageRing(128) }
+/** For all files of this thread. More leaves would live to reach V8's old generation. */
+const cached = { branches: new PageRing(384), leaves: new PageRing(32) }
 
 /** The bytes [start, end) of a file. */
 export interface FileRange {

@@ -67,7 +67,8 @@ export class Load implements LoadedRange {
     this.to = Math.max(this.from + 1, selection.nextOffset)
     this.sizeBytes = selection.sizeBytes
     this.isOneValue = runs.every(({ sequence }) => sequence === runs[0]?.sequence)
-    this.parts = runs.map(partOf)
+    // Copies, or V8 would see the parts survive, and allocate those of all reads as old objects.
+    this.parts = runs.map(run => ({ ...partOf(run) }))
     return selection.costBytes
   }
 }

@@ -9,6 +9,8 @@ export type ReclaimMethod = 'clean' | 'rewrite'
 export interface LogUsage {
   /** The rows, and the data that they refer to. */
   readonly liveBytes: number
+  /** The completed and cancelled jobs. */
+  readonly historyCount: number
   /** The log, without the part that only waits for its deletion. */
   readonly logBytes: number
   /** Whether the disk is too full for new jobs, but has room for a rewrite. */
@@ -18,6 +20,11 @@ export interface LogUsage {
 /** The log may be this many times as large as what is live in it, plus `slackBytes`. */
 export const growthFactor = { usual: 3, tight: 1.5 } as const
 export const slackBytes: number = 512 * 1024
+/**
+ * A job that had commits of its own may take this much more while it is in the history. Otherwise
+ * cleaning would reach it and copy it shortly before it is deleted.
+ */
+const bytesPerHistoryJob = 1024
 /** From this factor on, copying all that is live costs less than reading the garbage. */
 const rewriteFactor = 8
 /**
@@ -64,8 +71,11 @@ export class ReclaimPolicy {
    * Whether the log should become shorter. Cleaning that has begun frees the slack too, because
    * each deletion interrupts the pushes to the followers.
    */
-  isDue({ logBytes, liveBytes, isSpaceWanted }: LogUsage, isCleaning: boolean): boolean {
-    const maxBytes = growthFactor[isSpaceWanted ? 'tight' : 'usual'] * liveBytes
+  isDue(usage: LogUsage, isCleaning: boolean): boolean {
+    const { logBytes, liveBytes, historyCount } = usage
+    const maxBytes = usage.isSpaceWanted
+      ? growthFactor.tight * liveBytes
+      : growthFactor.usual * liveBytes + bytesPerHistoryJob * historyCount
     return this.#tightUntil !== undefined || logBytes > maxBytes + slackBytes / (isCleaning ? 8 : 1)
   }
 

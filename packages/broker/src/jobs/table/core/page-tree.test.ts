@@ -93,7 +93,7 @@ test('a sealed page does not change with its rows', () => {
   expect([...site.pages.values()].map(String)).toEqual(before)
 })
 
-test('a leaf frees its buffer when it grows, is emptied or is evicted', () => {
+test('a leaf passes its buffer on when it grows, is emptied or is evicted', () => {
   const allocated = new Set<Uint8Array>()
   const site = stored(100_000, length => {
     const bytes = utf8.allocate(length)
@@ -111,6 +111,23 @@ test('a leaf frees its buffer when it grows, is emptied or is evicted', () => {
     site.cache.trim()
   }
   expect([...allocated].reduce((sum, { length }) => sum + length, 0)).toBeLessThan(150_000)
+  expect([...allocated].some(bytes => bytes.length > 0 && bytes.every(byte => byte === 0xff))).toBe(
+    true,
+  )
+})
+
+test('steady work on the leaves allocates few buffers', () => {
+  let count = 0
+  const site = stored(4_000_000, length => {
+    if (length > 2_000) count += 1
+    return utf8.allocate(length)
+  })
+  for (let i = 100_000; i < 150_000; i++) {
+    site.set(`waiting${i}`, 'v'.repeat(50))
+    site.set(`waiting${i - 1_000}`, '')
+  }
+  expect(site.tree.root.pageCount).toBeGreaterThan(200)
+  expect(count).toBeLessThan(30)
 })
 
 test('the logged changes, and the rows logged again in parts, give the same table', () => {
