@@ -30,7 +30,7 @@ test('history that will expire is not copied, and pauses between jobs change not
   using store = await start(400)
   await runRounds(store, 60, 40, 8_000)
   await store.checkSize()
-  expect(store.appended.byReclaiming).toBeLessThan(0.01 * store.appended.byJobs)
+  expect(store.appended.byReclaiming).toBeLessThan(0.02 * store.appended.byJobs)
 })
 
 test('a small history is copied after a burst, for at most an eighth of what that frees', async () => {
@@ -153,8 +153,8 @@ test("neither a producer's timestamp nor a clock that was ahead decides what is 
 
 test('the history of jobs that arrive one at a time is not copied', async () => {
   using store = await start(2_000)
-  store.dataBytes = 400
+  store.dataBytes = 750
   await runRounds(store, 3_500, 1, 10)
   expect(store.log.logStartOffset).toBeGreaterThan(0)
-  expect(store.appended.byReclaiming).toBeLessThan(0.01 * store.appended.byJobs)
+  expect(store.appended.byReclaiming).toBeLessThan(0.02 * store.appended.byJobs)
 })

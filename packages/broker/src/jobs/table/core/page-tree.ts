@@ -123,7 +123,7 @@ export class PageTree implements PageOwner {
     return this.utf8.read(leaf.bytes.array, at, at + leaf.valueLength(row))
   }
 
-  /** Takes what `change` takes. Returns the row if it has that value, and a number for its place. */
+  /** Takes what `change` takes. If the row has that value, returns it and its place. */
   match(
     source: Bytes,
     at: number,
