@@ -58,8 +58,7 @@ export function noteOpenQueue({ env, scope, metadata }: ClientCore, topic: strin
   if (scope.signal.aborted) return
   const { clients, queues } = usesOf(env.clock)
   const key = `${metadata.clusterId}/${topic}`
-  const queue = queues.get(key) ?? { openings: 0, warned: new Set() }
-  queues.set(key, queue)
+  const queue = queues.getOrInsertComputed(key, () => ({ openings: 0, warned: new Set() }))
   queue.openings += 1
   const onClosed = (): void => {
     queue.openings -= 1

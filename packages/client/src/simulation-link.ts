@@ -33,8 +33,7 @@ export function perProcess<T>(create: () => T, isSeparate = true): () => T {
     const process = isSeparate ? simulatedClient() : undefined
     if (process === undefined) return real
     simulated ??= new WeakMap()
-    const state = simulated.get(process) ?? create()
-    simulated.set(process, state)
+    const state = simulated.getOrInsertComputed(process, () => create())
     return state
   }
 }

@@ -95,8 +95,7 @@ function responsesOf(
   const all = new Map<string, PartitionResults>()
   const resultsOf = (partition: TopicPartition): PartitionResults => {
     const key = partitionKey(partition)
-    const results = all.get(key) ?? { partition }
-    all.set(key, results)
+    const results = all.getOrInsert(key, { partition })
     return results
   }
   // Insert the fetched partitions first, which keeps them in order of topic priority. The order

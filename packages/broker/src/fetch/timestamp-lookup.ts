@@ -293,8 +293,7 @@ export class TimestampLookup {
     if (this.#leader === undefined || lastOffset >= this.#endOffset) return
     // The search has seen nothing of a batch that has just left the disk.
     if (baseOffset < this.#partition.log.logStartOffset && this.#partition.hooks.remote) return
-    const known = actualMaxTimestamps.get(this.#leader) ?? new Map<number, number>()
-    actualMaxTimestamps.set(this.#leader, known)
+    const known = actualMaxTimestamps.getOrInsert(this.#leader, new Map<number, number>())
     if (known.size < maxCorrectedTimestamps) known.set(baseOffset, maxTimestamp)
   }
 

@@ -123,8 +123,7 @@ export class ScheduleReplica implements ScheduleHooks {
   #askStore(sent: Uint8Array): Promise<void> | undefined {
     const inbox = this.inbox()
     if (inbox === undefined) return undefined
-    const check = this.#duplicateChecks.get(sent) ?? new DuplicateCheck(sent)
-    this.#duplicateChecks.set(sent, check)
+    const check = this.#duplicateChecks.getOrInsertComputed(sent, () => new DuplicateCheck(sent))
     return this.read(({ index }) => check.ask(inbox, index, this.#options.clock.wallMs()))
   }
 

@@ -251,8 +251,7 @@ function shared<T>(
   key: string,
   run: () => Promise<T>,
 ): Promise<T> {
-  const promise = running.get(key) ?? run().finally(() => running.delete(key))
-  running.set(key, promise)
+  const promise = running.getOrInsertComputed(key, () => run().finally(() => running.delete(key)))
   return promise
 }
 

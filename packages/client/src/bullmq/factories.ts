@@ -29,8 +29,7 @@ export function lazyFactory(find: () => Promise<Kafka>): BackendFactory {
   const known = new WeakMap<Kafka, Links>()
   const findLinks = async (): Promise<Links> => {
     const kafka = await find()
-    const links = known.get(kafka) ?? new Links(kafka)
-    known.set(kafka, links)
+    const links = known.getOrInsertComputed(kafka, () => new Links(kafka))
     return links
   }
   return (name, options, { withBlockingConnection } = {}) => {

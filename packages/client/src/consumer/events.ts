@@ -83,8 +83,7 @@ export class EventHub<Events = ConsumerEvents> {
   }
 
   on<E extends keyof Events>(name: E, listener: (event: Events[E]) => void): void {
-    const listeners = this.#listeners.get(name) ?? new Set()
-    this.#listeners.set(name, listeners)
+    const listeners = this.#listeners.getOrInsert(name, new Set())
     listeners.add(listener as Listener)
   }
 

@@ -36,8 +36,7 @@ export class Events<P extends object> {
       const known = Object.values(this.#names).join(', ')
       throw new KafkaJSNonRetriableError(`event name must be one of ${known}, got ${name}`)
     }
-    const listeners = this.#listeners.get(name) ?? new Set()
-    this.#listeners.set(name, listeners)
+    const listeners = this.#listeners.getOrInsert(name, new Set())
     // A listener added twice is called twice, as in KafkaJS.
     const own: Listener = event => listener(event)
     listeners.add(own)

@@ -404,11 +404,9 @@ export class Brokers implements AsyncDisposable {
   #search(lane: Lane): Promise<Channel> {
     const ready = this.#readyChannel(lane)
     if (ready !== undefined) return Promise.resolve(ready)
-    let search = this.#searches.get(lane)
-    if (search === undefined) {
-      search = this.#firstReady(lane).finally(() => this.#searches.delete(lane))
-      this.#searches.set(lane, search)
-    }
+    const search = this.#searches.getOrInsertComputed(lane, () =>
+      this.#firstReady(lane).finally(() => this.#searches.delete(lane)),
+    )
     return search
   }
 

@@ -62,8 +62,7 @@ export class RecordDecoder {
   #decodeWith(id: number, schema: LoadedSchema | DecodeFailure, bytes: Uint8Array): DecodedRecord {
     if ('error' in schema) return schema
     try {
-      const read = this.#readers.get(schema) ?? this.#readerOf(id, schema)
-      this.#readers.set(schema, read)
+      const read = this.#readers.getOrInsertComputed(schema, () => this.#readerOf(id, schema))
       this.#ambiguous = []
       const maxLength = maxJsonLength(bytes.length)
       const json = read(bytes.subarray(prefixBytes), maxLength)

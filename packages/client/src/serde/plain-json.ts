@@ -67,8 +67,7 @@ function addIssues(root: Rejected, issues: readonly Issue[]): Rejected {
     let place = root
     const ofEntry = 'key' in issue ? issue.issues : undefined
     for (const key of [...pathOf(issue), ...(ofEntry ? [String(issue.key)] : [])]) {
-      const member = place.members.get(key) ?? { members: new Map() }
-      place.members.set(key, member)
+      const member = place.members.getOrInsertComputed(key, () => ({ members: new Map() }))
       place = member
     }
     const fitting =

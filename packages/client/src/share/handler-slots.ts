@@ -39,8 +39,7 @@ export interface HandlerSlotsOptions<K, V> {
 const quarantines = new WeakMap<Clock, Quarantine>()
 
 export function quarantineOf(clock: Clock): Quarantine {
-  const quarantine = quarantines.get(clock) ?? new Quarantine()
-  quarantines.set(clock, quarantine)
+  const quarantine = quarantines.getOrInsertComputed(clock, () => new Quarantine())
   return quarantine
 }
 

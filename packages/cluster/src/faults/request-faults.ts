@@ -91,10 +91,8 @@ export class RequestFaults implements Interceptor {
   }
 
   #silence(active: ActiveRule, connection: ClientConnection): Promise<void> {
-    const all = this.#silenced.get(active) ?? new WeakMap()
-    this.#silenced.set(active, all)
-    const ended = all.get(connection) ?? silence(active, connection)
-    all.set(connection, ended)
+    const all = this.#silenced.getOrInsertComputed(active, () => new WeakMap())
+    const ended = all.getOrInsertComputed(connection, () => silence(active, connection))
     return ended
   }
 }

@@ -26,8 +26,7 @@ export class InlineMemory {
     open: (storage?: StorageEngine, resumption?: Resumption) => Promise<Broker>,
   ): Promise<Broker> {
     if (dataDirectory !== undefined) return await open()
-    const engine = this.#engines.get(brokerId) ?? new MemoryEngine()
-    this.#engines.set(brokerId, engine)
+    const engine = this.#engines.getOrInsertComputed(brokerId, () => new MemoryEngine())
     const broker = await open(withDataKeptOnClose(engine), this.#resumption)
     this.#brokers.set(brokerId, broker)
     return broker

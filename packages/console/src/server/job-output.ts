@@ -20,8 +20,7 @@ export async function outputOf(queue: OpenQueue, id: string): Promise<JobOutput>
         isTruncated = true
         break
       }
-      const part = parts.get(key) ?? { attempt, step, text: '' }
-      parts.set(key, part)
+      const part = parts.getOrInsert(key, { attempt, step, text: '' })
       part.text += textOf(value)
       length += value.text.length
       isTruncated ||= value.isTruncated

@@ -44,8 +44,7 @@ export async function survey(
   const answers = new Map<string, Promise<Seen['answer']>>()
   const see = async (at: TcpAddress, source: Seen['source']): Promise<Seen> => {
     const address = addressText(at)
-    const answer = answers.get(address) ?? ask(env, at, request, signal)
-    answers.set(address, answer)
+    const answer = answers.getOrInsertComputed(address, () => ask(env, at, request, signal))
     return { address, at, source, answer: await answer }
   }
   const seen = await Promise.all(

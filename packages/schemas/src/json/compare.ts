@@ -116,8 +116,7 @@ export class JsonComparer {
       values?.map(value => ({ enum: [value] })) ?? kinds(types).map(type => ({ type: [type] }))
     return cases.map(assertions => {
       const key = textOf({ comparison: this.#comparison }, assertions)
-      const node = this.#cases.get(key) ?? nodeOf('', assertions)
-      this.#cases.set(key, node)
+      const node = this.#cases.getOrInsertComputed(key, () => nodeOf('', assertions))
       return node
     })
   }
@@ -218,8 +217,7 @@ export class JsonComparer {
   }
 
   #idOf(value: unknown): number {
-    const id = this.#ids.get(value) ?? this.#ids.size
-    this.#ids.set(value, id)
+    const id = this.#ids.getOrInsertComputed(value, () => this.#ids.size)
     return id
   }
 }

@@ -142,8 +142,7 @@ export class MarkerSender implements AsyncDisposable {
     if (byLeader.size === 0) this.#attempted(job)
     for (const [brokerId, topics] of byLeader) {
       if (this.#queued.size === 0) this.#scope.spawn('flush markers', () => this.#flush())
-      const parts = this.#queued.get(brokerId) ?? []
-      this.#queued.set(brokerId, parts)
+      const parts = this.#queued.getOrInsert(brokerId, [])
       parts.push({ job, topics })
     }
   }
@@ -168,8 +167,7 @@ export class MarkerSender implements AsyncDisposable {
         if (leader === undefined) removeRemainingPartition(job, name, index)
         else if (leader === noLeader) job.lastError = `${name}-${index} has no leader`
         else {
-          const led = byLeader.get(leader) ?? []
-          byLeader.set(leader, led)
+          const led = byLeader.getOrInsert(leader, [])
           const last = led.at(-1)
           if (last?.name === name) last.partitionIndexes.push(index)
           else led.push({ name, partitionIndexes: [index] })

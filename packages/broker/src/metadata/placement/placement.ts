@@ -77,8 +77,7 @@ function candidatesFor({
   const zones = new Map<string | undefined, number>()
   const byId = new Map<number, Candidate>()
   for (const { id, zone, fenced } of brokers) {
-    const index = zones.get(zone) ?? zones.size
-    zones.set(zone, index)
+    const index = zones.getOrInsert(zone, zones.size)
     const countByPosition = new Array<number>(replicationFactor).fill(0)
     byId.set(id, { id, zone: index, fenced, countByPosition, replicas: 0, tieBreaker: 0 })
   }

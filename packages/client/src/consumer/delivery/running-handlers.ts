@@ -138,8 +138,7 @@ export class RunningHandlers {
   }
 
   #waitFor({ key }: HandledPartition): Wait {
-    const wait = this.#waits.get(key) ?? new Wait()
-    this.#waits.set(key, wait)
+    const wait = this.#waits.getOrInsertComputed(key, () => new Wait())
     return wait
   }
 }

@@ -281,8 +281,7 @@ function forgottenOf(
     // Use both the topic id and the name, because a re-created topic has a new id but the same
     // name.
     const key = `${wanted.topicId} ${wanted.topic}`
-    const known = byTopic.get(key) ?? { wanted, partitions: [] }
-    byTopic.set(key, known)
+    const known = byTopic.getOrInsert(key, { wanted, partitions: [] })
     known.partitions.push(wanted.partition)
   }
   return [...byTopic.values()].map(({ wanted, partitions }) => {

@@ -195,8 +195,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   /** Without an `error` listener, an error that stops the worker becomes an unhandled rejection. */
   on<E extends keyof WorkerEvents>(name: E, listener: Listener<Data, Result, E>): this {
     checkOneOf('the event of a worker', name, ['completed', 'failed', 'cancelled', 'error'])
-    const wrappers = this.#listeners.get(name) ?? new Map()
-    this.#listeners.set(name, wrappers)
+    const wrappers = this.#listeners.getOrInsert(name, new Map())
     if (wrappers.has(listener)) return this
     const wrapper = (args: WorkerEvents<Data, Result>[E]): unknown => listener(...args)
     wrappers.set(listener, wrapper)

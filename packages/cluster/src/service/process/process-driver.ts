@@ -41,8 +41,7 @@ export class ProcessDriver implements Disposable {
     this.#runner = runner
     this.#clients = clients
     this.#handlesSignals = handlesSignals
-    const shutdowns = shutdownsOf.get(target) ?? new Set()
-    shutdownsOf.set(target, shutdowns)
+    const shutdowns = shutdownsOf.getOrInsert(target, new Set())
     runner.handle({
       announceExit: () => {
         shutdowns.add(this)

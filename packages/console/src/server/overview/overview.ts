@@ -101,8 +101,7 @@ export function zonesOf({ brokers, topics, failure }: Survey): Zone[] {
     for (const { leaderId, replicaNodes } of partitions) {
       for (const brokerId of replicaNodes) {
         // Before Kafka 4.0, a broker that is down appears only in the partitions' replica lists.
-        const count = counts.get(brokerId) ?? { leaders: 0, replicas: 0 }
-        counts.set(brokerId, count)
+        const count = counts.getOrInsert(brokerId, { leaders: 0, replicas: 0 })
         count.replicas += 1
         count.leaders += Number(brokerId === leaderId)
       }

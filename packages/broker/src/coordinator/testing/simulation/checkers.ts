@@ -41,8 +41,7 @@ export class AssignmentChecker {
     const key = `${groupId} generation ${generationId}`
     const generations = this.#told.get(groupId) ?? new Map<number, Map<string, readonly number[]>>()
     this.#told.set(groupId, generations)
-    const owners = generations.get(generationId) ?? new Map<string, readonly number[]>()
-    generations.set(generationId, owners)
+    const owners = generations.getOrInsert(generationId, new Map<string, readonly number[]>())
     const partitions = partitionsOf(bytes)
     const before = owners.get(owner) ?? partitions
     demand(`${before}` === `${partitions}`, 'GRP-1', () => {

@@ -138,8 +138,7 @@ export function addFlow(
     const route = above === undefined || above === here ? topic : above
     routes.set(key, route)
     if (route !== here) {
-      const list = forwarded.get(route) ?? []
-      forwarded.set(route, list)
+      const list = forwarded.getOrInsert(route, [])
       list.push(placed)
       return null
     }

@@ -52,8 +52,7 @@ export function removeChildren(store: Store, job: Job, onlyUnprocessed: boolean)
     const prefix = childrenPrefix(job, set)
     store.rows.tree.scan(prefix, prefix + end, (_, value) => {
       const { topic, id } = JSON.parse(value) as BullmqChild
-      const ids = idsByTopic.get(topic) ?? []
-      idsByTopic.set(topic, ids)
+      const ids = idsByTopic.getOrInsert(topic, [])
       return ids.push(id) > 0
     })
   }

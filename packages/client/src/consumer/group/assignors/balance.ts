@@ -127,8 +127,7 @@ function ownersOf(
     for (const { topic, partition } of listOf(owned)) {
       const exists = partition < (partitionCounts.get(topic) ?? 0)
       if (!exists || subscribers.get(topic)?.includes(load) !== true) continue
-      const ofTopic = claims.get(topic) ?? new Map()
-      claims.set(topic, ofTopic)
+      const ofTopic = claims.getOrInsert(topic, new Map())
       const other = ofTopic.get(partition)
       if (other === undefined || other.generationId < generationId) {
         ofTopic.set(partition, { load, generationId })

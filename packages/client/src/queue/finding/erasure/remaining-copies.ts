@@ -79,8 +79,7 @@ export class RemainingCopies {
   add(reason: Reason, topic = '', id?: string): void {
     if (reason === 'retention' && this.#erasedLogs.has(topic)) return
     const key = `${reason} ${topic}`
-    const place = this.#places.get(key) ?? { reason, topic, ids: new Set() }
-    this.#places.set(key, place)
+    const place = this.#places.getOrInsertComputed(key, () => ({ reason, topic, ids: new Set() }))
     if (id !== undefined) place.ids.add(id)
   }
 

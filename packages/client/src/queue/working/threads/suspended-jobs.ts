@@ -23,8 +23,7 @@ export class SuspendedJobs<Thread extends object> {
 
   /** Returns true for the thread's first job. */
   add(thread: Thread, token: WakeToken): boolean {
-    const jobs = this.#ofThreads.get(thread) ?? []
-    this.#ofThreads.set(thread, jobs)
+    const jobs = this.#ofThreads.getOrInsert(thread, [])
     if (jobs.push({ token, atMs: this.#clock.monotonicMs() }) > maxSuspendedPerThread) jobs.shift()
     return jobs.length === 1
   }

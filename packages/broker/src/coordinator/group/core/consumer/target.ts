@@ -115,8 +115,7 @@ function subscribersOf(group: ConsumerGroup, context: GroupContext): Subscriber[
   return [...group.members]
     .map(([memberId, member]) => {
       const key = JSON.stringify([member.pattern, ...member.topics])
-      const topics = lists.get(key) ?? topicsOf(member)
-      lists.set(key, topics)
+      const topics = lists.getOrInsertComputed(key, () => topicsOf(member))
       const order = `${member.instanceId ?? ''} ${memberId}`
       return { memberId, topics, previous: group.targetOf(memberId), order }
     })
