@@ -30,7 +30,7 @@ test('history that will expire is not copied, and pauses between jobs change not
   using store = await start(400)
   await runRounds(store, 60, 40, 8_000)
   await store.checkSize()
-  expect(store.appended.byReclaiming).toBeLessThan(0.02 * store.appended.byJobs)
+  expect(store.appended.byReclaiming).toBeLessThan(0.01 * store.appended.byJobs)
 })
 
 test('a small history is copied after a burst, for at most an eighth of what that frees', async () => {

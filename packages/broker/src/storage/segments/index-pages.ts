@@ -253,7 +253,7 @@ export class IndexPages implements PageSource {
     return () => {
       let bytes = 0
       for (const [chunk, rows] of written) {
-        bytes += rows.byteLength
+        bytes += rows.byteLength + pageOverheadBytes
         freeBuffer(rows.buffer as ArrayBuffer)
         if (chunk.page !== undefined && !chunk.isDirty) this.#cache(chunk, chunk.page)
       }

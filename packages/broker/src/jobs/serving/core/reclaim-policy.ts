@@ -22,7 +22,7 @@ export const growthFactor = { usual: 3, tight: 1.5 } as const
 export const slackBytes: number = 512 * 1024
 /**
  * A job that had commits of its own may take this much more while it is in the history. Otherwise
- * cleaning would reach it and copy it shortly before it is deleted.
+ * cleaning would mostly copy it shortly before it is deleted.
  */
 const bytesPerHistoryJob = 1024
 /** From this factor on, copying all that is live costs less than reading the garbage. */
