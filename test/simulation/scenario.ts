@@ -47,7 +47,9 @@ function swarmOf(seed: number, { mayShare = true } = {}): SwarmOptions {
 /** The scenario of a seed. If `mayShare` is false, it is built as if no share group were drawn. */
 export function scenarioOf(seed: number, durationMs: number, { mayShare = true } = {}): Scenario {
   const random = seededRandom(`${seed}`)
-  const swarm = { ...swarmOf(seed, { mayShare }), reads: readsOf(seed) }
+  const drawn = swarmOf(seed, { mayShare })
+  // The checkers read a corrupt log again after each event, which would freeze a cold broker.
+  const swarm = { ...drawn, reads: drawn.weights.flipBit > 0 ? undefined : readsOf(seed) }
   const sharing = swarm.share === undefined ? [] : Object.values(shareMachines(swarm.share)).flat()
   const clients = [...programsOf(swarm).map(({ name }) => name), ...sharing]
   const schedule = randomFaultSchedule(random.fork('harm'), {

@@ -34,6 +34,7 @@ export interface JobStoresOptions
   readonly layers: () => BrokerLayers
   readonly voterIds: () => readonly number[]
   readonly isSpaceWanted: () => boolean
+  readonly isSpaceScarce: () => boolean
   readonly headroomBytes: () => number
   /** For the pages of all tables. */
   readonly cacheBytes: number
@@ -44,7 +45,7 @@ export interface JobStoresOptions
  * LMDB never shrinks a file. So the tables move to a new one when they have been this
  * large, have lost most of that, and their logs are small enough to be read in a moment.
  */
-const shrinking = { peakLength: 64 * 1024 * 1024, factor: 3 }
+const shrinking = { peakLength: 16 * 1024 * 1024, factor: 3 }
 /** Such logs may have an eighth of the greatest length, within these limits. */
 const rereadBytes = { least: 64 * 1024 * 1024, most: 128 * 1024 * 1024 }
 /** A page that is unused for this long leaves the cache. Most of a backlog is read only once. */

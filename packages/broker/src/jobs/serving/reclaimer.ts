@@ -42,7 +42,7 @@ const minFreedBytes = slackBytes / 2
  * The log is deleted this long after the rows were logged again, so that followers have a newer
  * checkpoint. One that has none must rebuild its table after a restart.
  */
-const deletionDelayMs = 3_000
+const deletionDelayMs = { usual: 3_000, ifSpaceIsScarce: 500 }
 
 /**
  * The disk space that a store needs before its log can shrink: for the rows that are logged again,
@@ -81,6 +81,7 @@ export interface ReclaimerOptions {
   readonly leader: PartitionLeader
   readonly table: TableReplica
   readonly isSpaceWanted: () => boolean
+  readonly isSpaceScarce: () => boolean
   /** Appends the store's changes, if it has any. */
   readonly commit: () => void
   /** Requests a change at a monotonic time. */
@@ -230,7 +231,7 @@ export class Reclaimer {
       // A part that has copied nothing has not logged its progress.
       saveMeta(store)
       commit()
-      const atMs = store.monotonicMs + deletionDelayMs
+      const atMs = this.#deletionMs
       this.#pending = { offset, endOffset: log.logEndOffset, atMs }
     }
     callAt(this.#pending?.atMs)
@@ -239,7 +240,7 @@ export class Reclaimer {
   #delete(): void {
     const { store, partition, leader, table, commit, callAt } = this.#options
     const { log } = partition
-    const retryMs = store.monotonicMs + deletionDelayMs
+    const retryMs = this.#deletionMs
     const pending = this.#pending
     if (pending !== undefined && store.monotonicMs >= pending.atMs) {
       pending.atMs = retryMs
@@ -263,6 +264,11 @@ export class Reclaimer {
     if (store.rows.changedLength > 0) commit()
   }
 
+  get #deletionMs(): number {
+    const { store, isSpaceScarce } = this.#options
+    return store.monotonicMs + deletionDelayMs[isSpaceScarce() ? 'ifSpaceIsScarce' : 'usual']
+  }
+
   /** The first offset that the intake or the topic's consumers need. */
   #keptFrom(): number {
     const { store } = this.#options
@@ -281,6 +287,7 @@ export class Reclaimer {
       historyCount: store.meta.counts.completed + store.meta.counts.cancelled,
       logBytes: log.sizeBytes - this.#obsolete.bytes,
       isSpaceWanted: isSpaceWanted(),
+      isSpaceScarce: this.#options.isSpaceScarce(),
     }
   }
 }

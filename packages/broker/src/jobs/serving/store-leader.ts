@@ -34,6 +34,7 @@ import { schedulerTicks } from './store-rules.ts'
 export interface LeaderOptions {
   /** Whether the disk is too full for new jobs, but has room to log the rows again. */
   readonly isSpaceWanted: () => boolean
+  readonly isSpaceScarce: () => boolean
   readonly clock: Clock
   readonly buffers: BufferPool | undefined
   readonly pacer: Pacer
@@ -146,7 +147,7 @@ export class StoreLeader {
       startRepair(this.store, table.builtFrom)
     }
     this.#reclaimer = new Reclaimer({
-      ...{ store: this.store, partition, leader, table, isSpaceWanted: options.isSpaceWanted },
+      ...{ ...options, store: this.store, leader },
       commit: () => this.#commit(),
       callAt: atMs => this.callAt(atMs),
     })

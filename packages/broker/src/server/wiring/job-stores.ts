@@ -37,6 +37,7 @@ export function createJobStores(
     hasDiskSpace: () => disk.rejection('coordinator') === undefined,
     headroomBytes: () => disk.headroomBytes,
     isSpaceWanted: () => disk.shouldRewrite,
+    isSpaceScarce: () => disk.isScarce,
     confirmNotFenced,
     onFailure,
   })

@@ -52,6 +52,8 @@ export class DiskMonitor implements AsyncDisposable {
   #expansions = 0
   #clientReserveBytes = 0
   #canRewrite = false
+  /** Whether so little is free, compared with the stored jobs, that their logs should be short. */
+  isScarce = false
 
   constructor(options: DiskMonitorOptions) {
     this.#options = options
@@ -177,6 +179,7 @@ export class DiskMonitor implements AsyncDisposable {
     const rewriteBytes = this.#options.rewriteBytes?.() ?? 0
     this.#clientReserveBytes = clientReserveBytes(reserveBytes, rewriteBytes)
     this.#canRewrite = leavesRoom(this.#freeBytes, reserveBytes, rewriteBytes)
+    this.isScarce = this.headroomBytes < 2 * rewriteBytes
     const onDiskBytes = diskFreeBytes - unwritten
     if (!this.#space.update(this.#freeBytes, reserveBytes, onDiskBytes, rewriteBytes)) return
     const { refused } = this.#space

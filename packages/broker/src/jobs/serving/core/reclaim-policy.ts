@@ -15,10 +15,12 @@ export interface LogUsage {
   readonly logBytes: number
   /** Whether the disk is too full for new jobs, but has room for a rewrite. */
   readonly isSpaceWanted: boolean
+  /** Whether the disk would fill up if all logs grew to their usual size. */
+  readonly isSpaceScarce: boolean
 }
 
 /** The log may be this many times as large as what is live in it, plus `slackBytes`. */
-export const growthFactor = { usual: 3, tight: 1.5 } as const
+export const growthFactor = { usual: 3, scarce: 2, tight: 1.5 } as const
 export const slackBytes: number = 512 * 1024
 /**
  * A job that had commits of its own may take this much more while it is in the history. Otherwise
@@ -72,10 +74,10 @@ export class ReclaimPolicy {
    * each deletion interrupts the pushes to the followers.
    */
   isDue(usage: LogUsage, isCleaning: boolean): boolean {
-    const { logBytes, liveBytes, historyCount } = usage
-    const maxBytes = usage.isSpaceWanted
-      ? growthFactor.tight * liveBytes
-      : growthFactor.usual * liveBytes + bytesPerHistoryJob * historyCount
+    const { logBytes, liveBytes, historyCount, isSpaceWanted, isSpaceScarce } = usage
+    const space = isSpaceWanted ? 'tight' : isSpaceScarce ? 'scarce' : 'usual'
+    const historyBytes = space === 'usual' ? bytesPerHistoryJob * historyCount : 0
+    const maxBytes = growthFactor[space] * liveBytes + historyBytes
     return this.#tightUntil !== undefined || logBytes > maxBytes + slackBytes / (isCleaning ? 8 : 1)
   }
 
