@@ -132,8 +132,7 @@ export class CompiledFiles {
 
   load(path: string): unknown {
     const directory = dirname(path)
-    const others = this.#requires.get(directory) ?? createRequire(path)
-    this.#requires.set(directory, others)
+    const others = this.#requires.getOrInsertComputed(directory, () => createRequire(path))
     // Node's own loader may load this file too, as a library or for a worker thread. Share Node's
     // module cache, so that the file is not loaded twice.
     const known = others.cache[path]

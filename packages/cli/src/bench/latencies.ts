@@ -18,8 +18,7 @@ export function newHistogram(): Histogram {
 
 /** Returns the histogram of this key, which is created at its first use. */
 export function histogramOf<Key>(histograms: Map<Key, Histogram>, key: Key): Histogram {
-  const histogram = histograms.get(key) ?? newHistogram()
-  histograms.set(key, histogram)
+  const histogram = histograms.getOrInsertComputed(key, () => newHistogram())
   return histogram
 }
 

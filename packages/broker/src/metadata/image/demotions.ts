@@ -42,8 +42,7 @@ export function storedDemotions({ configs }: MetadataImage): readonly Demotion[]
   const values = configs.of('broker', demotionsResource)
   const text = values.get('brokers')
   if (text === undefined) return none
-  const stored: readonly Demotion[] = parsed.get(values) ?? JSON.parse(text)
-  parsed.set(values, stored)
+  const stored: readonly Demotion[] = parsed.getOrInsertComputed(values, () => JSON.parse(text))
   return stored
 }
 

@@ -95,11 +95,7 @@ export class Accumulator<S extends RecordSink, T> {
 
   /** Returns the partition's queue, which is the same object for the producer's lifetime. */
   queue(topic: string, partition: number): PartitionQueue<S, T> {
-    let queues = this.#queues.get(topic)
-    if (queues === undefined) {
-      queues = []
-      this.#queues.set(topic, queues)
-    }
+    const queues = this.#queues.getOrInsert(topic, [])
     const existing = queues[partition]
     if (existing !== undefined) return existing
     const queue = new PartitionQueue<S, T>(topic, partition, this.#options.batchBytes)
