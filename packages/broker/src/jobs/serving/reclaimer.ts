@@ -40,7 +40,8 @@ const maxPartsPerChange = 32
 const minFreedBytes = slackBytes / 2
 /**
  * The log is deleted this long after the rows were logged again, so that followers have a newer
- * checkpoint. One that has none must rebuild its table after a restart.
+ * checkpoint. One that has none must rebuild its table after a restart, which is better than a
+ * full disk.
  */
 const deletionDelayMs = { usual: 3_000, ifSpaceIsScarce: 500 }
 
