@@ -103,13 +103,13 @@ test('a log that gets one batch per checkpoint has few pages', async () => {
 test('small checkpoints keep only the newest pages in memory', async () => {
   const store = await open(new CrashEngine(), { checkpointRows: 1_024 })
   const log = store.log('a-0')
-  for (let i = 0; i < 50; i++) {
+  for (let i = 0; i < 80; i++) {
     fill(log, 1_024)
     await log.whenDurable(log.logEndOffset)
     await settled()
   }
   const loads = vi.spyOn(IndexFile.prototype, 'readPage')
-  expect([log.bytesBefore(49_000), loads.mock.calls.length]).toEqual([4_900_000, 0])
+  expect([log.bytesBefore(79_000), loads.mock.calls.length]).toEqual([7_900_000, 0])
   expect([log.bytesBefore(1_500), loads.mock.calls.length > 0]).toEqual([150_000, true])
   await store.close()
 })

@@ -21,7 +21,7 @@ const defaultCacheBytes = 16 * 1024 * 1024
  * A checkpoint shrinks the cache to this multiple of what it writes, which covers the pages that
  * the next ones merge. Otherwise a light load would slowly fill it with pages that nobody reads.
  */
-const keptAtSave = { factor: 2, leastBytes: 2.5 * 1024 * 1024 }
+const keptAtSave = { factor: 3, leastBytes: 4 * 1024 * 1024 }
 /** The memory overhead of one cached index page: an ArrayBuffer and three typed array objects. */
 const pageOverheadBytes = 512
 /**
