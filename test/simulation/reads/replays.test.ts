@@ -43,6 +43,50 @@ test('small batches are regrouped once, if they will last and the disk has room'
   await site.consume('kept', 'reader')
 })
 
+async function regroupedAfter(bytesOf: (i: number) => number) {
+  const site = new Replays(1)
+  const { clock } = site.world.node('watch').start()
+  const moves: { atMs: number; log: StoredLog; bytes: number }[] = []
+  const { move } = StoredLog.prototype
+  using _ = vi.spyOn(StoredLog.prototype, 'move').mockImplementation(function (
+    this: StoredLog,
+    batches,
+  ) {
+    const bytes = batches.reduce((sum, each) => sum + each.sizeInBytes, 0)
+    moves.push({ atMs: clock.monotonicMs(), log: this, bytes })
+    return move.call(this, batches)
+  })
+  await site.fill({ a: {}, b: {}, c: {} }, i => 'x'.repeat(bytesOf(i)))
+  await site.world.scheduler.runFor(20_000)
+  return { site, moves }
+}
+
+test('a few larger batches are regrouped with the small ones, but not on their own', async () => {
+  const mixed = await regroupedAfter(i => (i % 4 === 0 ? 12_000 : 400))
+  const copied = mixed.moves.reduce((sum, each) => sum + each.bytes, 0)
+  expect(copied).toBeGreaterThan(0.7 * 9 * mixed.site.replicas('a')[0]!.log.sizeBytes)
+  expect((await regroupedAfter(() => 12_000)).moves).toEqual([])
+})
+
+test('a broker regroups the logs that it leads first, at 8 MB a second at most', async () => {
+  const { site, moves } = await regroupedAfter(() => 7_000)
+  let orderedCount = 0
+  for (const { partitions } of site.cluster.running) {
+    const own = moves.flatMap(move => {
+      const { log, leader } = partitions.all.find(({ key }) => key === move.log.id)!
+      // Each broker has one allowance.
+      return log.allowance === move.log.allowance ? [{ ...move, isLed: leader !== undefined }] : []
+    })
+    expect(own.length).toBeGreaterThan(30)
+    for (const [i, { atMs, bytes }] of own.slice(0, -1).entries())
+      expect(own[i + 1]!.atMs - atMs).toBeGreaterThan(bytes / 8_000 - 1)
+    if (!own.some(({ isLed }) => isLed)) continue
+    expect(own[0]!.isLed).toBe(true)
+    orderedCount += 1
+  }
+  expect(orderedCount).toBeGreaterThan(1)
+})
+
 test('klamm.regroup.enable stops and resumes regrouping, whose bytes are counted', async () => {
   const site = new Replays(1)
   const { cluster, world, kafka } = site

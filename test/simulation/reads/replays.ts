@@ -69,7 +69,7 @@ export class Replays {
   }
 
   /** Writes `count` batches to each topic, in turns. Starts the brokers if they do not run. */
-  async fill(topics: Record<string, Record<string, string>>): Promise<void> {
+  async fill(topics: Record<string, Record<string, string>>, value = textOf): Promise<void> {
     if (this.cluster.running.length === 0) await this.start()
     const all = Object.entries(topics).map(([topic, configs]) => ({
       topic,
@@ -79,7 +79,7 @@ export class Replays {
     await this.settle(this.kafka.admin().createTopics({ topics: all }))
     const producer = this.kafka.producer()
     for (let i = 0; i < count; i++) {
-      const messages = [{ key: `${i % 100}`, value: textOf(i) }]
+      const messages = [{ key: `${i % 100}`, value: value(i) }]
       await this.settle(Promise.all(all.map(({ topic }) => producer.send({ topic, messages }))))
     }
   }

@@ -21,9 +21,12 @@ export interface RegroupOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-const roundPauseMs = 5_000
-/** The pause for each batch of a group: on an idle broker, and on one that is busy writing. */
-const pauseMsPerBatch = { least: 0.5, most: 5 }
+/** The least time between the starts of two rounds. */
+const roundMs = 5_000
+/** The time for each batch of a group: on an idle broker, and on one that is busy writing. */
+const msPerBatch = { least: 0.5, most: 5 }
+/** A larger batch counts as several, which limits the copies to 8 MB/s. */
+const bytesPerBatch = 4_000
 /** One round does this many steps of a log at most, so that a long one delays no other. */
 const maxSteps = 64
 /** A log is looked at again when it has grown by this many offsets. */
@@ -63,22 +66,30 @@ export class RegroupTask implements AsyncDisposable {
 
   async #run(signal: AbortSignal): Promise<void> {
     const { clock, partitions, isEnabled } = this.#options
-    for (;;) {
-      await clock.sleep(roundPauseMs, signal)
-      for (const partition of isEnabled() ? [...partitions] : []) {
-        const { highWatermark, log, config } = partition
-        const progress = this.#progress.get(partition)
-        const endOffset = config.isCompacted ? log.cleanEndOffset : highWatermark
-        if (endOffset - (progress?.searchedOffset ?? log.logStartOffset) < minNewOffsets) continue
-        if (config.hasOwnRetention && log.sizeBytes < minOwnRetentionBytes) continue
-        const mark = { offset: highWatermark, atMs: clock.monotonicMs() }
-        if (progress === undefined)
-          this.#progress.set(partition, { offset: 0, searchedOffset: 0, mark })
-        else {
-          await this.#regroup(partition, progress, endOffset, signal)
-          progress.mark = mark
-        }
-      }
+    for (let nextMs = clock.monotonicMs() + roundMs; ;) {
+      await clock.sleep(Math.max(0, Math.ceil(nextMs - clock.monotonicMs())), signal)
+      nextMs = clock.monotonicMs() + roundMs
+      if (!isEnabled()) continue
+      const all = [...partitions]
+      // Leaders serve the replays, so followers wait while those fill the rounds.
+      for (const each of all) if (each.leader) await this.#visit(each, signal)
+      if (clock.monotonicMs() >= nextMs) continue
+      for (const each of all) if (!each.leader) await this.#visit(each, signal)
+    }
+  }
+
+  async #visit(partition: Partition, signal: AbortSignal): Promise<void> {
+    const { highWatermark, log, config } = partition
+    const progress = this.#progress.get(partition)
+    const endOffset = config.isCompacted ? log.cleanEndOffset : highWatermark
+    if (endOffset - (progress?.searchedOffset ?? log.logStartOffset) < minNewOffsets) return
+    if (config.hasOwnRetention && log.sizeBytes < minOwnRetentionBytes) return
+    const mark = { offset: highWatermark, atMs: this.#options.clock.monotonicMs() }
+    if (progress === undefined)
+      this.#progress.set(partition, { offset: 0, searchedOffset: 0, mark })
+    else {
+      await this.#regroup(partition, progress, endOffset, signal)
+      progress.mark = mark
     }
   }
 
@@ -88,37 +99,39 @@ export class RegroupTask implements AsyncDisposable {
     endOffset: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const { pacer, store, disk, isEnabled } = this.#options
+    const { clock, pacer, store, disk, isEnabled } = this.#options
     for (let step = 0; step < maxSteps; step++) {
       await pacer.turn(signal)
       if (!isEnabled()) return
       // The originals stay until their segment is reclaimed, so the files can double in size.
       if (disk.headroomBytes <= store.storedBytes) return
       const to = Math.min(endOffset, progress.mark.offset, this.#lastingEnd(partition))
+      const startMs = clock.monotonicMs()
       let count = 0
       const offset = await store.regroup(partition.key, progress.offset, to, batches => {
-        count = this.#isLasting(partition, progress, batches[0] as BatchInfo) ? batches.length : 0
-        return count > 0
+        if (!this.#isLasting(partition, progress, batches[0] as BatchInfo)) return false
+        for (const { sizeInBytes } of batches) count += Math.max(1, sizeInBytes / bytesPerBatch)
+        return true
       })
       if (offset === progress.offset) {
         progress.searchedOffset = to
         return
       }
       progress.offset = offset
-      if (count > 0) await this.#pause(count, signal)
+      if (count > 0) await this.#pause(count, startMs, signal)
     }
   }
 
   /** Each batch that is written meanwhile adds to the pause, as if it had been copied too. */
-  async #pause(count: number, signal: AbortSignal): Promise<void> {
+  async #pause(count: number, startMs: number, signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#options
-    const { least, most } = pauseMsPerBatch
+    const { least, most } = msPerBatch
     const { writeCount } = store
-    for (let sleptMs = 0; ;) {
+    for (;;) {
       const dueMs = Math.min(most * count, least * (count + store.writeCount - writeCount))
-      if (dueMs - sleptMs < 1) return
-      await clock.sleep(Math.ceil(dueMs - sleptMs), signal)
-      sleptMs = dueMs
+      const leftMs = startMs + dueMs - clock.monotonicMs()
+      if (leftMs < 1) return
+      await clock.sleep(Math.ceil(leftMs), signal)
     }
   }
 

@@ -8,15 +8,13 @@ import { pageCache } from './page-cache.ts'
 import { type ReadableFile, unlessDamaged } from './readable-file.ts'
 import { type FileRange, TreeReader } from './tree-reader.ts'
 
-/** Values this close share a read. A log's consecutive ones are apart by padding and a leaf. */
-const maxGapBytes = 8 * 1024
-/** The largest read of a cloud volume. */
-const maxReadBytes = 256 * 1024
+/** Values this close share a read. On a cloud volume, a read costs as much as 40 kB more. */
+const maxGapBytes = 32 * 1024
 /**
  * Linux drops the rest of advice that is longer than the disk's read-ahead and its largest request.
  * On some disks, that is the default read-ahead of 128 KiB.
  */
-const maxAdviceBytes = 128 * 1024
+const maxReadBytes = 128 * 1024
 const pageBytes = 4_096
 
 const scratch = uninitialized(maxReadBytes)
@@ -38,12 +36,7 @@ export function loadParts(file: ReadableFile, parts: readonly Omit<ValuePart, 'n
         [],
     )
     const reads = readsOf(found)
-    for (const { start, end } of reads) {
-      // The kernel counts whole pages.
-      for (let at = start - (start % pageBytes); at < end; at += maxAdviceBytes) {
-        cache?.willNeed(file.descriptor, at, Math.min(maxAdviceBytes, end - at))
-      }
-    }
+    for (const { start, end } of reads) cache?.willNeed(file.descriptor, start, end - start)
     return reads
   }
   if (cache !== undefined) request(({ key }) => reader.locateLeaf(key))
@@ -63,7 +56,8 @@ function readsOf(ranges: FileRange[]): FileRange[] {
       last.end = Math.max(last.end, end)
       continue
     }
-    for (let at = start; at < end; at += maxReadBytes) {
+    // The kernel counts whole pages.
+    for (let at = start - (start % pageBytes); at < end; at += maxReadBytes) {
       reads.push({ start: at, end: Math.min(end, at + maxReadBytes) })
     }
   }

@@ -6,9 +6,15 @@
 
 import type { BatchIndex } from './batch-index.ts'
 import type { BatchInfo, ReadAllowance } from './store-api.ts'
+import { standaloneBatchBytes } from './value-layout.ts'
 
-/** A run is what one read gets. It is scattered if it has fewer bytes and fewer batches. */
-const scattered = { bytes: 8 * 1024, batches: 64 }
+/**
+ * A run is what one read gets. It is scattered if it has fewer bytes and fewer batches. A larger
+ * batch would again be a run of its own after the copy, and be copied after every start.
+ */
+const scattered = { bytes: standaloneBatchBytes, batches: 64 }
+/** Runs that are larger on average are left alone: producers would wait behind the copies. */
+const maxMeanBytes = 8 * 1024
 /** With one more run and the log's new batches, a group still fits in one value of a segment. */
 const groupBytes = 100 * 1024
 /** Copying fewer runs would gain little. A group that can still grow waits for more. */
@@ -31,6 +37,8 @@ export function nextGroup(
   let group = { offset: from, rows: [] as number[], bytes: 0, runs: 0 }
   let [offset, seen] = [from, 0]
   const chosen = (): Group => ({ batches: group.rows.map(n => index.info(n)), nextOffset: offset })
+  const isWorth = (runs: number): boolean =>
+    group.runs >= runs && group.bytes < group.runs * maxMeanBytes
   for (const { rows, bytes, endOffset } of runsOf(index, from, to)) {
     offset = endOffset
     seen += rows.length
@@ -38,14 +46,13 @@ export function nextGroup(
       group.rows.push(...rows)
       group.bytes += bytes
       group.runs += 1
-      if (group.bytes >= groupBytes) return chosen()
-    } else if (group.runs >= minRuns.closed) return chosen()
-    else {
-      group = { offset, rows: [], bytes: 0, runs: 0 }
-      if (seen >= stepRows || !allowance.mayRead()) break
+      if (group.bytes < groupBytes) continue
     }
+    if (isWorth(minRuns.closed)) return chosen()
+    group = { offset, rows: [], bytes: 0, runs: 0 }
+    if (seen >= stepRows || !allowance.mayRead()) break
   }
-  return group.runs >= minRuns.open ? chosen() : { batches: [], nextOffset: group.offset }
+  return isWorth(minRuns.open) ? chosen() : { batches: [], nextOffset: group.offset }
 }
 
 interface Run {

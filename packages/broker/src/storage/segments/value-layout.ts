@@ -11,7 +11,7 @@ import type { Appended } from './log-state.ts'
  * A batch of at least this size is stored alone in an LMDB value. Combining batches wastes less
  * disk space, but requires copying them. For a large batch, the saving is not worth the copy.
  */
-const standaloneBatchBytes = 16 * 1024
+export const standaloneBatchBytes = 16 * 1024
 /**
  * Small batches from several logs are normally packed into the same LMDB value. But if one log's
  * small batches add up to this size in one LMDB transaction, they are packed separately from the
