@@ -10,6 +10,7 @@ import {
   type TaskOptions,
 } from './blocking-threads.ts'
 import { performance } from './real-time.ts'
+import { TaskMailbox } from './task-mailbox.ts'
 
 const entry = new URL('../testing/task-thread.ts', import.meta.url)
 const patient = { timeout: 20_000 }
@@ -134,27 +135,35 @@ test('small tasks run once each, between other tasks and beside one another', as
   }
 })
 
-test.each([0.02, 20])(
-  'an idle event loop blocks for a small task for at most %d ms',
-  async blockMs => {
-    const { until, open } = blocker()
-    setEnvironmentData('gate', until)
-    const { pool, threadOf } = poolOf({ threadsPerUser: 1, times: { blockMs, noBlockingMs: 0 } })
-    using _ = pool.use()
-    const thread = await threadOf()
-    setEnvironmentData('gate', undefined as never)
-    const small = async (i: number): Promise<unknown> => {
-      // Makes the event loop idle.
-      await sleep(1)
-      return pool.runSmall({ numbers: [i], bytes: new Uint8Array() }, true).catch(e => e.message)
-    }
-    // Only this event loop can end the task.
-    const stuck = small(-1)
-    await sleep(5).then(open)
-    expect(await stuck).toBeUndefined()
-    for (let i = 0; i < 100; i++) {
-      expect([await small(-1), await small(i)]).toEqual([undefined, `${i}:`])
-    }
-    expect(await threadOf()).toBe(thread)
-  },
-)
+test('a small task succeeds without a message, also just before the reply to a later task', async () => {
+  const { until, open } = blocker()
+  setEnvironmentData('gate', until)
+  const { pool, threadOf } = poolOf({ threadsPerUser: 1 })
+  using _ = pool.use()
+  const thread = await threadOf()
+  setEnvironmentData('gate', undefined as never)
+  const small = (i: number): Promise<unknown> =>
+    pool.runSmall({ numbers: [i], bytes: new Uint8Array() }).catch(e => e.message)
+  // Only this event loop can end the task.
+  const stuck = small(-1)
+  expect(await Promise.race([stuck, sleep(20, 'running')])).toBe('running')
+  open()
+  expect(await stuck).toBeUndefined()
+  for (let i = 0; i < 300; i++) {
+    expect(await threadOf({}, { resource: 'file' })).toBe(thread)
+    const results = Promise.all([small(-1), pool.release('file', {}), small(i), small(-1)])
+    expect(await results).toEqual([undefined, true, `${i}:`, undefined])
+  }
+})
+
+test('a late notification does not end the wait for the next small task', async () => {
+  const mailbox = new TaskMailbox()
+  mailbox.put({ numbers: [], bytes: new Uint8Array() })
+  const ended = mailbox.ended().then(() => mailbox.hasSucceeded)
+  const fields = new Int32Array(mailbox.memory)
+  for (let i = 0; i < 8; i++) Atomics.notify(fields, i)
+  await sleep(20)
+  mailbox.messageSent()
+  mailbox.serve(() => null, expect.unreachable)
+  expect(await ended).toBe(true)
+})

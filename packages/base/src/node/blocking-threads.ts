@@ -10,7 +10,7 @@ import { type MailboxTask, TaskMailbox } from './task-mailbox.ts'
 /**
  * A thread posts one message when it is ready, and then one reply to each task, in order. The reply
  * is null if the task succeeded without a result. Its `workerData` is the memory of its
- * `TaskMailbox`, and the message null tells it to look there.
+ * `TaskMailbox`, and the message null tells it to look there. Such a task succeeds without a reply.
  */
 export type TaskReply =
   | null
@@ -39,10 +39,6 @@ const defaultTimes = {
   unusedMs: 1_000,
   /** After a thread has failed to start, none is started for this long. */
   retryMs: 10_000,
-  /** The longest that an idle event loop blocks for a small task. */
-  blockMs: 1,
-  /** After that was not enough, it does not block for this long. */
-  noBlockingMs: 100,
 }
 
 /**
@@ -94,9 +90,6 @@ export class BlockingThreads<Task> {
   #userCount = 0
   #growth: Timeout | undefined
   #sweep: Timeout | undefined
-  /** How long the event loop had been idle in all when the last reply came. */
-  #loopIdleMs = 0
-  #blocksFromMs = 0
   #startFailure = { declined: '', atMs: Number.NEGATIVE_INFINITY }
 
   constructor(options: BlockingThreadsOptions) {
@@ -137,17 +130,11 @@ export class BlockingThreads<Task> {
     })
   }
 
-  /**
-   * Like `run`, but cheaper. The bytes, at most 64 KiB, must stay as they are until it ends. With
-   * `mayBlock`, an event loop that has time to spare waits a moment for the end, to save the reply.
-   */
-  runSmall(task: MailboxTask, mayBlock = false): Promise<Declined | undefined> {
+  /** Like `run`, but cheaper. The bytes, at most 64 KiB, must stay as they are until it ends. */
+  runSmall(task: MailboxTask): Promise<Declined | undefined> {
     return new Promise((resolve, reject) => {
-      const job = { task, isForMailbox: true, resolve, reject }
-      this.#waiting.push(job)
+      this.#waiting.push({ task, isForMailbox: true, resolve, reject })
       this.#dispatch()
-      // In the next turn, because sockets send at the end of this one.
-      if (mayBlock && this.#hasTime) setImmediate(() => setImmediate(() => this.#blockFor(job)))
     })
   }
 
@@ -176,19 +163,6 @@ export class BlockingThreads<Task> {
     return !isFull && performance.now() - this.#startFailure.atMs >= this.#times.retryMs
   }
 
-  /** Whether the event loop has been idle since the last reply, and tasks are quick. */
-  get #hasTime(): boolean {
-    return loopIdleMs() > this.#loopIdleMs && performance.now() >= this.#blocksFromMs
-  }
-
-  #blockFor(job: Job): void {
-    const thread = this.#threads.find(({ sent }) => sent[0] === job)
-    if (thread === undefined) return
-    const end = thread.mailbox.waitForSuccess(this.#times.blockMs)
-    if (end === 'timeout') this.#blocksFromMs = performance.now() + this.#times.noBlockingMs
-    else if (end) this.#replied(thread, null)
-  }
-
   #dispatch(): void {
     if (this.#waiting.length === 0) return
     this.#waiting = this.#waiting.filter(job => !this.#trySend(job))
@@ -210,8 +184,15 @@ export class BlockingThreads<Task> {
     const thread = this.#threads.find(({ state, sent }, index) => {
       return state === 'ready' && sent.length === 0 && (index > 0 || !sparesFirst)
     })
-    if (thread !== undefined) send(thread, job)
-    return thread !== undefined
+    if (thread === undefined) return false
+    send(thread, job)
+    if (job.isForMailbox) void thread.mailbox.ended().then(() => this.#checkMailbox(thread))
+    return true
+  }
+
+  /** Call it before a reply too, which may be to a later task. */
+  #checkMailbox(thread: Thread): void {
+    if (thread.sent[0]?.isForMailbox && thread.mailbox.hasSucceeded) this.#replied(thread, null)
   }
 
   #growIfStillWaiting(job: Job): void {
@@ -259,7 +240,10 @@ export class BlockingThreads<Task> {
     }
     this.#threads.push(thread)
     let reason: unknown = 'it gave no reason'
-    worker.on('reply', (reply: TaskReply) => this.#replied(thread, reply))
+    worker.on('reply', (reply: TaskReply) => {
+      this.#checkMailbox(thread)
+      this.#replied(thread, reply)
+    })
     worker.on('error', error => {
       reason = error
     })
@@ -269,7 +253,7 @@ export class BlockingThreads<Task> {
         this.#startFailure = { declined: String(reason), atMs: performance.now() }
       }
       const error = new Error(`the thread "${this.#options.name}" has exited: ${String(reason)}`)
-      for (const job of thread.sent) job.reject(error)
+      for (const job of thread.sent.splice(0)) job.reject(error)
       resolve()
       this.#dispatch()
     })
@@ -277,7 +261,6 @@ export class BlockingThreads<Task> {
   }
 
   #replied(thread: Thread, reply: TaskReply): void {
-    this.#loopIdleMs = loopIdleMs()
     const job = thread.sent.shift()
     this.#noteNeed(thread, job)
     if (job === undefined) {
@@ -321,11 +304,6 @@ export class BlockingThreads<Task> {
     }, idleMs)
     this.#sweep.unref()
   }
-}
-
-/** Always 0 in a runtime that does not count it. */
-function loopIdleMs(): number {
-  return performance.nodeTiming?.idleTime ?? 0
 }
 
 function send(thread: Thread, job: Job): void {

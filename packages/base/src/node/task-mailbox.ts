@@ -1,6 +1,6 @@
 // Passes small tasks to a thread through shared memory. That takes half the CPU time of a message,
-// which is cloned and has to wake the thread's event loop. A reply is an ordinary message,
-// unless the parent is blocked in `waitForSuccess`.
+// which is cloned and has to wake the thread's event loop. Only a failure gets a message in
+// reply.
 
 import { isBun } from './is-bun.ts'
 
@@ -19,8 +19,8 @@ const fieldCount = 8
 /** The thread is in its event loop, or waits for the mailbox, or has a task in it. */
 const [away, listening, filled] = [0, 1, 2]
 
-/** The values of `progress`. `awaited` is `running` while the parent is blocked. */
-const [running, awaited, succeeded, failed] = [0, 1, 2, 3]
+/** The values of `progress`. */
+const [running, succeeded, failed] = [0, 1, 2]
 
 /** After a task, the thread waits this long for the next before it returns to its event loop. */
 const listenMs = isBun ? 0 : 100
@@ -52,13 +52,16 @@ export class TaskMailbox {
     return true
   }
 
-  /** Blocks until the last task ends. If that returns true, the task gets no reply. */
-  waitForSuccess(timeoutMs: number): boolean | 'timeout' {
-    const fields = this.#fields
-    if (Atomics.compareExchange(fields, progress, running, awaited) !== running) return false
-    Atomics.wait(fields, progress, awaited, timeoutMs)
-    const reached = Atomics.compareExchange(fields, progress, awaited, running)
-    return reached === awaited ? 'timeout' : reached === succeeded
+  /** Whether the last task has succeeded. */
+  get hasSucceeded(): boolean {
+    return Atomics.load(this.#fields, progress) === succeeded
+  }
+
+  /** Resolves when the last task has ended. This does not keep the process alive. */
+  async ended(): Promise<void> {
+    // The notification for the task before it can come after this one has begun.
+    do await Atomics.waitAsync(this.#fields, progress, running).value
+    while (Atomics.load(this.#fields, progress) === running)
   }
 
   /** Call with every message to the thread. Makes it return to its event loop. */
@@ -82,10 +85,9 @@ export class TaskMailbox {
     do {
       const result = run({ numbers, bytes: this.#bytes.subarray(0, fields[byteCount]) })
       Atomics.store(fields, state, listening)
-      const end = result === null ? succeeded : failed
-      const isAwaited = Atomics.exchange(fields, progress, end) === awaited
-      if (isAwaited) Atomics.notify(fields, progress)
-      if (!isAwaited || end === failed) reply(result)
+      Atomics.store(fields, progress, result === null ? succeeded : failed)
+      Atomics.notify(fields, progress)
+      if (result !== null) reply(result)
       if (Atomics.load(fields, unread) === 0) Atomics.wait(fields, state, listening, listenMs)
     } while (Atomics.compareExchange(fields, state, listening, away) === filled)
   }

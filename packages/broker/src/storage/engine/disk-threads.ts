@@ -32,12 +32,10 @@ export class DiskThreads implements Disposable {
   readonly #log: Logger
   /** Undefined with durability 'memory', where nothing waits for the disk and no thread is kept. */
   readonly #use: Disposable | undefined
-  readonly #ownsThread: boolean
   #hasWarned = false
 
-  constructor(durability: Durability, log: Logger, ownsThread = false) {
+  constructor(durability: Durability, log: Logger) {
     this.#log = log
-    this.#ownsThread = ownsThread
     this.#use = durability === 'memory' ? undefined : threads.use()
   }
 
@@ -71,7 +69,7 @@ export class DiskThreads implements Disposable {
     flushes: boolean,
   ): Promise<void> {
     const task = { numbers: [descriptor, position, +flushes], bytes }
-    const refusal = await threads.runSmall(task, flushes && this.#ownsThread)
+    const refusal = await threads.runSmall(task)
     if (!this.#hasRun(refusal)) writeAt(descriptor, position, bytes, flushes)
   }
 

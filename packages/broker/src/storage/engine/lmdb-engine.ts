@@ -38,7 +38,7 @@ export interface LmdbEngineOptions {
    */
   readonly durability: Durability
   readonly log?: Logger
-  /** Set if no application shares the event loop, which may then wait for a flush or a file. */
+  /** Set if no application shares the event loop, which may then wait for a file descriptor. */
   readonly ownsThread?: boolean
   /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
@@ -105,7 +105,7 @@ class Engine implements StorageEngine {
     this.#direct = durability === 'os' ? new DirectCommits(clock) : undefined
     using stack = new DisposableStack()
     // First, so that the thread starts while the directory recovers.
-    this.#disk = stack.use(new DiskThreads(durability, log, options.ownsThread))
+    this.#disk = stack.use(new DiskThreads(durability, log))
     this.#directory = new DataDirectory(directory, durability, this.#disk, bootId, log)
     this.deviceBytes = deviceBytes(directory)
     const sizes = options.journalSizes
