@@ -57,12 +57,12 @@ test('a large line is not sent when an earlier one fails', async () => {
 })
 
 test.each([
-  [1, 10_000],
+  [1, 25_000],
   [2 ** 20, 8],
 ])('with records of %i bytes reading pauses when %i are pending', async (bytes, expected) => {
   const { sender, send } = await afterFirstLine()
   let line = 2
-  while (line < 20_000 && send(line, bytes) === undefined) line += 1
+  while (line < 50_000 && send(line, bytes) === undefined) line += 1
   expect(sender.pending).toBe(expected)
 })
 

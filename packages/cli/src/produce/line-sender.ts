@@ -32,7 +32,7 @@ export interface LineFailure {
 }
 
 /** Reading of the input pauses while this many records, or this many bytes, are unacknowledged. */
-const maxPendingRecords = 10_000
+const maxPendingRecords = 25_000
 const maxPendingBytes = 8 * 1024 * 1024
 
 /**
