@@ -64,7 +64,7 @@ export const parts: readonly Part[] = [
     ...queue,
     name: 'service',
     heading: 'A service with twenty queues',
-    minutes: 16,
+    minutes: 20,
     needs: ['replicated queues'],
     loads: 'queue --loads service --systems klamm,rabbitmq,bullmq-3,bullmq',
     full: '--rounds 3',

@@ -14,8 +14,10 @@ const concurrency = 20
 const lostAfterMs = 60_000
 
 /** With these, three rounds have 1,350 adds for the p99 at 30 jobs a second. */
-const fullSeconds = { first: 60, warmUp: 90, settle: 3, at1: 9, at30: 15, at300: 7 }
-const quickSeconds = { first: 1, warmUp: 1, settle: 1, at1: 3, at30: 2, at300: 2 }
+const fullSeconds = { first: 60, warmUp: 90, steady: 10, settle: 3, at1: 9, at30: 15, at300: 7 }
+const quickSeconds = { first: 1, warmUp: 1, steady: 2, settle: 1, at1: 3, at30: 2, at300: 2 }
+/** So short that no system waits for 8 s, after which V8 shrinks an idle heap and drops code. */
+const steadyTurnSeconds = 2
 
 const less = (title: string): Row => ({ title, better: 'less' })
 
@@ -30,14 +32,22 @@ async function lightRows(service: Service, seconds: Seconds): Promise<Measured> 
 async function busyRows(service: Service, heavyRate: number, seconds: Seconds): Promise<Measured> {
   const medium = await service.load(30, seconds.at30)
   const heavy = await service.load(heavyRate, seconds.at300)
-  return [
-    ...rowsAt(30, medium),
-    ...rowsAt(heavyRate, heavy),
-    [less(`${heavyRate} jobs/s: anonymous memory, MB`), heavy.memoryMb],
-  ]
+  return [...rowsAt(30, medium), ...rowsAt(heavyRate, heavy, ', after a pause')]
 }
 
-function rowsAt(rate: number, cost: Cost, when = ''): Measured {
+function steadyRows(rate: number, turns: readonly Cost[]): Measured {
+  const mean = (name: 'microsPerJob' | 'busyPercent' | 'memoryMb'): number =>
+    turns.reduce((sum, turn) => sum + turn[name], 0) / turns.length
+  const latenciesMs = turns.flatMap(turn => turn.latenciesMs)
+  const all = { microsPerJob: mean('microsPerJob'), busyPercent: mean('busyPercent'), latenciesMs }
+  return [...rowsAt(rate, all), [less(`${rate} jobs/s: anonymous memory, MB`), mean('memoryMb')]]
+}
+
+function rowsAt(
+  rate: number,
+  cost: Pick<Cost, 'microsPerJob' | 'latenciesMs' | 'busyPercent'>,
+  when = '',
+): Measured {
   const at = (title: string): Row => less(`${rate} jobs/s${when}: ${title}`)
   return [
     // From the cost per job, so that a system that falls behind does not look cheaper.
@@ -73,7 +83,19 @@ export async function measureManyQueues(
     await service.load(heavyRate, sharing * seconds.warmUp)
   }
   for (const group of groupsOf(services)) await Promise.all(group.map(warmUp))
-  for (const { round, subjects } of roundsOf(services, { rounds: rounds ?? (isQuick ? 1 : 3) })) {
+  const roundCount = rounds ?? (isQuick ? 1 : 3)
+  // The systems have been idle while the others warmed up, so two more rounds come first.
+  for (let round = -2; round < roundCount; round++) {
+    const turns = new Map(services.map(service => [service, [] as Cost[]]))
+    const turn = async (service: Service): Promise<void> =>
+      void turns.get(service)?.push(await service.load(heavyRate, steadyTurnSeconds))
+    for (let left = seconds.steady; left > 0; left -= steadyTurnSeconds)
+      for (const group of groupsOf(services)) await Promise.all(group.map(turn))
+    for (const [{ name }, costs] of round < 0 ? [] : turns)
+      figures.push(...figuresOf(name, round, steadyRows(heavyRate, costs)))
+  }
+  report('steady state done')
+  for (const { round, subjects } of roundsOf(services, { rounds: roundCount })) {
     await sleep(1_000 * seconds.settle)
     const measure = async (service: Service, rows: Promise<Measured>): Promise<void> => {
       figures.push(...figuresOf(service.name, round, await rows))
