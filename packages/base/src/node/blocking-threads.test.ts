@@ -164,6 +164,9 @@ test('a late notification does not end the wait for the next small task', async 
   for (let i = 0; i < 8; i++) Atomics.notify(fields, i)
   await sleep(20)
   mailbox.messageSent()
-  mailbox.serve(() => null, expect.unreachable)
+  mailbox.serve(
+    () => null,
+    () => expect.unreachable(),
+  )
   expect(await ended).toBe(true)
 })
