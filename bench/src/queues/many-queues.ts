@@ -16,7 +16,7 @@ const lostAfterMs = 60_000
 /** With these, three rounds have 1,350 adds for the p99 at 30 jobs a second. */
 const fullSeconds = { first: 60, warmUp: 90, steady: 10, settle: 3, at1: 9, at30: 15, at300: 7 }
 const quickSeconds = { first: 1, warmUp: 1, steady: 2, settle: 1, at1: 3, at30: 2, at300: 2 }
-/** So short that no system waits for 8 s, after which V8 shrinks an idle heap and drops code. */
+/** Of four systems, none then waits for 8 s, after which V8 shrinks an idle heap. */
 const steadyTurnSeconds = 2
 
 const less = (title: string): Row => ({ title, better: 'less' })

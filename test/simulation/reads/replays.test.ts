@@ -46,15 +46,17 @@ test('small batches are regrouped once, if they will last and the disk has room'
 async function regroupedAfter(bytesOf: (i: number) => number) {
   const site = new Replays(1)
   const { clock } = site.world.node('watch').start()
-  const moves: { atMs: number; log: StoredLog; bytes: number }[] = []
+  const moves: { atMs: number; endMs: number; log: StoredLog; bytes: number }[] = []
   const { move } = StoredLog.prototype
-  using _ = vi.spyOn(StoredLog.prototype, 'move').mockImplementation(function (
+  using _ = vi.spyOn(StoredLog.prototype, 'move').mockImplementation(async function (
     this: StoredLog,
     batches,
   ) {
     const bytes = batches.reduce((sum, each) => sum + each.sizeInBytes, 0)
-    moves.push({ atMs: clock.monotonicMs(), log: this, bytes })
-    return move.call(this, batches)
+    const atMs = clock.monotonicMs()
+    const hasMoved = await move.call(this, batches)
+    moves.push({ atMs, endMs: clock.monotonicMs(), log: this, bytes })
+    return hasMoved
   })
   await site.fill({ a: {}, b: {}, c: {} }, i => 'x'.repeat(bytesOf(i)))
   await site.world.scheduler.runFor(20_000)
@@ -78,8 +80,8 @@ test('a broker regroups the logs that it leads first, at 8 MB a second at most',
       return log.allowance === move.log.allowance ? [{ ...move, isLed: leader !== undefined }] : []
     })
     expect(own.length).toBeGreaterThan(30)
-    for (const [i, { atMs, bytes }] of own.slice(0, -1).entries())
-      expect(own[i + 1]!.atMs - atMs).toBeGreaterThan(bytes / 8_000 - 1)
+    for (const [i, { endMs, bytes }] of own.slice(0, -1).entries())
+      expect(own[i + 1]!.atMs - endMs).toBeGreaterThan(bytes / 8_000 - 1)
     if (!own.some(({ isLed }) => isLed)) continue
     expect(own[0]!.isLed).toBe(true)
     orderedCount += 1

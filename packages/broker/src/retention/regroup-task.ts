@@ -23,8 +23,8 @@ export interface RegroupOptions {
 
 /** The least time between the starts of two rounds. */
 const roundMs = 5_000
-/** The time for each batch of a group: on an idle broker, and on one that is busy writing. */
-const msPerBatch = { least: 0.5, most: 5 }
+/** The pause for each batch of a group: on an idle broker, and on one that is busy writing. */
+const pauseMsPerBatch = { least: 0.5, most: 5 }
 /** A larger batch counts as several, which limits the copies to 8 MB/s. */
 const bytesPerBatch = 4_000
 /** One round does this many steps of a log at most, so that a long one delays no other. */
@@ -71,14 +71,13 @@ export class RegroupTask implements AsyncDisposable {
       nextMs = clock.monotonicMs() + roundMs
       if (!isEnabled()) continue
       const all = [...partitions]
-      // Leaders serve the replays, so followers wait while those fill the rounds.
+      // Leaders serve the replays. Followers get the rest of the round, or one step each.
       for (const each of all) if (each.leader) await this.#visit(each, signal)
-      if (clock.monotonicMs() >= nextMs) continue
-      for (const each of all) if (!each.leader) await this.#visit(each, signal)
+      for (const each of all) if (!each.leader) await this.#visit(each, signal, nextMs)
     }
   }
 
-  async #visit(partition: Partition, signal: AbortSignal): Promise<void> {
+  async #visit(partition: Partition, signal: AbortSignal, untilMs?: number): Promise<void> {
     const { highWatermark, log, config } = partition
     const progress = this.#progress.get(partition)
     const endOffset = config.isCompacted ? log.cleanEndOffset : highWatermark
@@ -87,8 +86,9 @@ export class RegroupTask implements AsyncDisposable {
     const mark = { offset: highWatermark, atMs: this.#options.clock.monotonicMs() }
     if (progress === undefined)
       this.#progress.set(partition, { offset: 0, searchedOffset: 0, mark })
-    else {
-      await this.#regroup(partition, progress, endOffset, signal)
+    // After a round that was too long, the next can follow at once.
+    else if (mark.atMs - progress.mark.atMs >= roundMs / 2) {
+      await this.#regroup(partition, progress, endOffset, signal, untilMs)
       progress.mark = mark
     }
   }
@@ -98,6 +98,7 @@ export class RegroupTask implements AsyncDisposable {
     progress: Progress,
     endOffset: number,
     signal: AbortSignal,
+    untilMs = Number.POSITIVE_INFINITY,
   ): Promise<void> {
     const { clock, pacer, store, disk, isEnabled } = this.#options
     for (let step = 0; step < maxSteps; step++) {
@@ -106,7 +107,6 @@ export class RegroupTask implements AsyncDisposable {
       // The originals stay until their segment is reclaimed, so the files can double in size.
       if (disk.headroomBytes <= store.storedBytes) return
       const to = Math.min(endOffset, progress.mark.offset, this.#lastingEnd(partition))
-      const startMs = clock.monotonicMs()
       let count = 0
       const offset = await store.regroup(partition.key, progress.offset, to, batches => {
         if (!this.#isLasting(partition, progress, batches[0] as BatchInfo)) return false
@@ -118,20 +118,21 @@ export class RegroupTask implements AsyncDisposable {
         return
       }
       progress.offset = offset
-      if (count > 0) await this.#pause(count, startMs, signal)
+      if (count > 0) await this.#pause(count, signal)
+      if (clock.monotonicMs() >= untilMs) return
     }
   }
 
   /** Each batch that is written meanwhile adds to the pause, as if it had been copied too. */
-  async #pause(count: number, startMs: number, signal: AbortSignal): Promise<void> {
+  async #pause(count: number, signal: AbortSignal): Promise<void> {
     const { clock, store } = this.#options
-    const { least, most } = msPerBatch
+    const { least, most } = pauseMsPerBatch
     const { writeCount } = store
-    for (;;) {
+    for (let sleptMs = 0; ;) {
       const dueMs = Math.min(most * count, least * (count + store.writeCount - writeCount))
-      const leftMs = startMs + dueMs - clock.monotonicMs()
-      if (leftMs < 1) return
-      await clock.sleep(Math.ceil(leftMs), signal)
+      if (dueMs - sleptMs < 1) return
+      await clock.sleep(Math.ceil(dueMs - sleptMs), signal)
+      sleptMs = dueMs
     }
   }
 

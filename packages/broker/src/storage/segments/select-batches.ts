@@ -12,7 +12,7 @@ export interface Cost {
   readonly placeBytes: number
 }
 
-/** What one load takes from the segments. Other readers wait for 32 ms of a cloud volume. */
+/** What one load takes from the segments. Other readers wait for 32 to 85 ms of a cloud volume. */
 export const loadCost: Cost = { maxBytes: 4 * 1024 * 1024, placeBytes: 16 * 1024 }
 /** Finding a place in the page cache takes as long as copying, checking and sending 4 KiB. */
 export const turnCost: Cost = { maxBytes: turnBytes, placeBytes: 4 * 1024 }
