@@ -222,8 +222,8 @@ async function run(request: Request): Promise<Timing> {
       return stopwatch.read()
     case 'serve':
       for (const queue of Object.values(queues))
-        await queue.work(request.concurrency, ({ n }) => {
-          servedNumbers.push(n)
+        await queue.work(request.concurrency, ({ n }) => void servedNumbers.push(n), {
+          confirms: false,
         })
       return stopwatch.read()
     case 'handled':

@@ -19,7 +19,12 @@ export interface BenchQueue {
   /** `ids` are chosen by the caller, so the server must check them for duplicates. */
   addBulk(payloads: readonly Payload[], ids?: readonly string[]): Promise<unknown>
   /** Starts one worker, which holds at most `concurrency` jobs at a time. */
-  work(concurrency: number, handle: (payload: Payload) => unknown): Promise<BenchWorker>
+  work(
+    concurrency: number,
+    handle: (payload: Payload) => unknown,
+    /** `confirms` is false if `confirmed` will not be called. */
+    options?: { readonly confirms?: boolean },
+  ): Promise<BenchWorker>
   /** The number of jobs that the server does not have as completed. */
   unfinished(): Promise<number>
   /** Maintenance that the system would do in the background; it is not timed. */

@@ -21,10 +21,11 @@ export async function klammQueue(kafka: Kafka, name: string, brokers: number): P
   return {
     add: payload => queue.add('job', payload),
     addBulk: (...given) => queue.addBulk(bulkJobs(...given)),
-    async work(concurrency, handle) {
+    async work(concurrency, handle, { confirms = true } = {}) {
       const worker = queue.worker(async job => handle(job.data), { concurrency })
       const completions = new Completions()
-      worker.on('completed', completions.add)
+      // With a listener, each completion is a commit of its own.
+      if (confirms) worker.on('completed', completions.add)
       return { confirmed: completions.reached, close: () => worker.close() }
     },
     async unfinished() {
